@@ -212,15 +212,22 @@ static enum status forget_apply(struct node *node, const struct op *op)
     return op->forget.expels ? node_expel(node, &id) : node_forget_now(node, id_prefix(&id));
 }
 
+static void forget_stored(struct node *node, struct node_task *task, enum status status)
+{
+    node_finish(node, task, &(struct node_outcome){.status = status});
+}
+
 /* The reply waits for the disk, because a restart would otherwise undo the change. */
 static void ask_forget(struct node *node, struct node_task *task)
 {
+    static const struct task_handlers handlers = {.stored = forget_stored};
     enum status status = forget_apply(node, &task->op);
 
+    task->handlers = &handlers;
     if (status == STATUS_OK)
         node_persist_for(node, task);
     else
-        node_finish(node, task, &(struct node_outcome){.status = status});
+        forget_stored(node, task, status);
 }
 
 /* Runs an operator's command that needs no task. */
@@ -262,7 +269,7 @@ static const struct ask_kind {
     [OP_NSLOCK] = {.serve = node_nslock_ask, .needs_open = true},
     [OP_SCAN] = {.begin = ask_row},
     [OP_SQL] = {.serve = node_sql_ask, .needs_open = true},
-    [OP_INDEXES] = {.serve = node_index_ask, .needs_open = true},
+    [OP_INDEXES] = {.begin = node_index_begin},
     [OP_RESTORE] = {.begin = ask_row},
     [OP_VERSIONS] = {.begin = ask_row},
     [OP_PURGE] = {.begin = ask_row},

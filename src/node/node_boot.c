@@ -20,20 +20,11 @@
 #include "sql/node_sql.h"
 #include "service/node_service.h"
 
-static node_read_loaded boot_loaded;
+struct node_boot {
+    struct node_walk walk;
+};
 
-/* Reads the next page of `sys`, or the first one of `obj`. */
-static void boot_read(struct node *node, enum store_family family, struct slice from)
-{
-    struct store_range range = {.family = family,
-                                .from = from,
-                                .rows_max = SCAN_ROWS_MAX,
-                                .bytes_max = 4u << 20,
-                                .is_passing = true};
-
-    if (!node_read_start(node, boot_loaded, &range))
-        ensure_unreachable(); /* nothing else reads before the node is open */
-}
+static void boot_read(struct node *node, enum store_family family);
 
 static void boot_swim(struct node *node)
 {
@@ -76,7 +67,7 @@ static void boot_rows(struct node *node, bool are_known)
 {
     if (!node->sync) {
         node->phase = NODE_SCANNING;
-        boot_read(node, STORE_OBJ, SLICE_NONE);
+        boot_read(node, STORE_OBJ);
         return;
     }
     if (!are_known)
@@ -102,11 +93,11 @@ void node_opened(struct node *node, const struct event *event)
         seal_floor(node->seal, 0, crdt_stamp_of(node->wall_ms));
         node->started = node->now;
         node->phase = NODE_READING;
-        boot_read(node, STORE_SYS, SLICE_NONE);
+        boot_read(node, STORE_SYS);
         return;
     }
     if (node->phase == NODE_READING) { /* it was refused before all of `sys` was read */
-        boot_read(node, STORE_SYS, SLICE_NONE);
+        boot_read(node, STORE_SYS);
         return;
     }
     if (node->state.join->is_gossiping)
@@ -132,7 +123,7 @@ void node_founding_adopt(struct node *node, const struct founding_record *record
 }
 
 /* A damaged row is skipped, because other peers will send its content again. */
-static void boot_sys_row(struct node *node, const struct store_row *row)
+static bool boot_sys_row(struct node *node, const struct store_row *row)
 {
     struct slice body;
     struct founding_record founding;
@@ -142,7 +133,7 @@ static void boot_sys_row(struct node *node, const struct store_row *row)
         metric_add(&node->metrics, METRIC_STORE_CORRUPT, 1);
         if (slice_equal(row->key, slice_text(NODE_SYS_PROMISED)))
             node_lack_all(node); /* nobody knows what we promised */
-        return;
+        return true;
     }
     if (slice_equal(row->key, slice_text("founding")) ||
         slice_equal(row->key, slice_text("founding/copy"))) {
@@ -153,51 +144,70 @@ static void boot_sys_row(struct node *node, const struct store_row *row)
         (void)node_record_received(node, NULL, body, &id8);
     } else if (slice_has_prefix(row->key, slice_text(NODE_SYS_PLACE))) {
         node_place_received(node, body);
-    } else if (slice_has_prefix(row->key, slice_text(NODE_SYS_SPACE))) {
-        node_space_received(node, body);
-    } else if (slice_has_prefix(row->key, slice_text(NODE_SYS_TOKEN))) {
-        node_tokens_row(node, body);
     }
     node_each_hook (node, load, it)
         if (slice_has_prefix(row->key, slice_text((*it)->sys_prefix)))
             (*it)->load(node, row->key, body);
+    node_replicated_load(node, row->key, body);
+    return true;
 }
 
-/* One page of `sys` or `obj`. */
-static void boot_loaded(struct node *node, struct node_read *read, const struct event *event)
+/* One row is enough to know that there are some. */
+static bool boot_object_row(struct node *node, const struct store_row *row)
 {
-    bool is_sys = node->phase == NODE_READING;
-    const struct store_row *last = NULL;
+    (void)row;
+    node->state.join->is_uncounted |= !node->sync;
+    node_walk_stop(node, &node->state.boot->walk);
+    boot_finish(node);
+    return true;
+}
 
-    node_read_end(node, read);
-    for (uint32_t i = 0; i < event->loaded.count; i++) {
-        last = &event->loaded.rows[i];
-        if (is_sys)
-            boot_sys_row(node, last);
-    }
-    if (event->loaded.status == STATUS_CORRUPT && node_store_damaged(node))
-        return;                              /* once more when it is open again */
-    if (event->loaded.status == STATUS_IO) { /* the unread rows may be intact */
+static void boot_walked(struct node *node, enum status status)
+{
+    if (status == STATUS_CORRUPT && node_store_damaged(node))
+        return;                /* once more when it is open again */
+    if (status == STATUS_IO) { /* the unread rows may be intact */
         node->phase = NODE_STOPPED;
         effects_push(node->fx, EFFECT_STOP)->stop.reason = STATUS_IO;
         return;
     }
-    node->state.join->is_uncounted |= !is_sys && last && !node->sync;
-    if (event->loaded.status == STATUS_OK && last && is_sys) {
-        uint8_t next[STORE_KEY_SIZE_MAX + 64];
-        struct writer out = writer_over(next, sizeof(next));
-
-        write_slice(&out, last->key);
-        write_u8(&out, 0); /* the smallest key behind the last */
-        boot_read(node, STORE_SYS, writer_done(&out));
-        return;
-    }
-    if (event->loaded.status != STATUS_END && event->loaded.status != STATUS_OK) {
+    if (status != STATUS_END) {
         node_lack_damaged(node);
         metric_add(&node->metrics, METRIC_STORE_CORRUPT, 1);
     }
-    if (is_sys)
+    if (node->phase == NODE_READING)
         boot_rows(node, node->sync && node_sums_are_whole(node));
     else
         boot_finish(node);
 }
+
+static bool boot_may_read(struct node *node)
+{
+    return node->phase < NODE_OPEN;
+}
+
+static void boot_read(struct node *node, enum store_family family)
+{
+    static const struct walk_kind sys = {.family = STORE_SYS,
+                                         .bytes_max = 4u << 20,
+                                         .row = boot_sys_row,
+                                         .end = boot_walked,
+                                         .may_read = boot_may_read,
+                                         .pause = node_walk_at_once};
+    static const struct walk_kind objects = {.family = STORE_OBJ,
+                                             .rows_max = 1,
+                                             .row = boot_object_row,
+                                             .end = boot_walked,
+                                             .may_read = boot_may_read};
+
+    node_walk_start(node, &node->state.boot->walk, family == STORE_SYS ? &sys : &objects, WALK_ALL,
+                    0);
+}
+
+static void boot_close(struct node *node)
+{
+    node_walk_stop(node, &node->state.boot->walk);
+}
+
+const struct node_subsystem node_boot_subsystem = {.state_size = sizeof(struct node_boot),
+                                                   .close = boot_close};

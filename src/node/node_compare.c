@@ -1,21 +1,9 @@
 /* node_compare.c: the table of another peer, and who hears what in it is news (core/node_table.c
  * says how two tables are compared). */
 #include "node_room.h"
-#include "bulk/node_bulk.h"
-#include "quota/node_quota.h"
 #include "move/node_move.h"
 #include "keys/node_keys.h"
-#include "history/node_history.h"
 #include "service/node_service.h"
-#include "sql/node_sql.h"
-
-/* Exchanges the lists that all cells share and that pings compare only within a cell. */
-static void compare_other_cell(struct node *node, uint64_t peer, const struct message_table *table)
-{
-    node_services_compare_shared(node, peer, table);
-    node_sql_linked(node, peer);
-    node_policies_linked(node, peer);
-}
 
 void node_table_received(struct node *node, const struct swim_from *sender,
                          const struct message *message)
@@ -31,11 +19,10 @@ void node_table_received(struct node *node, const struct swim_from *sender,
         return;
     }
     is_near = node_cell_heard(node, peer, table);
-    node_tokens_tell(node, peer, table->tokens);
-    node_space_tell(node, peer, table->spaces);
+    node_replicated_compare(node, peer, message);
     node_keys_tell(node, peer, table->keyring, table->keyring_by);
     if (node->phase == NODE_OPEN && node->place && !place_is_listed(node->place, peer))
-        compare_other_cell(node, peer, table);
+        node_services_compare_shared(node, peer, table);
     if (is_near && table->is_brief && ours && !swim_find(node->swim, peer)) {
         node_table_send(node, peer, false, TABLE_RANGES_ALL); /* our lists are one from now on */
         return;

@@ -2,9 +2,7 @@
  * quorum or for its timer; core then calls the handler in the table at the end of this file. So no
  * folder needs to know the tasks of the folders above it. */
 #include "node_room.h"
-#include "admin/node_admin.h"
 #include "bulk/node_bulk.h"
-#include "channel/node_channel.h"
 #include "gc/node_gc.h"
 #include "hint/node_hint.h"
 #include "history/node_history.h"
@@ -12,83 +10,31 @@
 #include "move/node_move.h"
 #include "repair/node_repair.h"
 #include "request/node_request.h"
-#include "service/node_service.h"
 #include "strong/node_strong.h"
 
 /* --- operations, of a client or of another peer */
 
-static bool op_changes_space(const struct op *op)
-{
-    return op->kind == OP_SPACE_PUT || op->kind == OP_SPACE_DELETE;
-}
-
-static bool op_is_local_batch(const struct op *op)
-{
-    return op_is_update(op, UPDATE_TXN) && op->kv.txn.is_local;
-}
-
-static bool op_is_transaction(const struct op *op)
-{
-    return op_is_update(op, UPDATE_TXN) && op->kv.is_multi_row && !op->kv.txn.is_local &&
-           op->kv.txn.script == SCRIPT_NONE;
-}
+/* The operations that are not routed to a coordinator. */
+static void (*const op_begins[OP_KINDS])(struct node *node, struct node_task *task) = {
+    [OP_SNAPSHOT] = node_snapshot_begin, [OP_TOKENS] = node_tokens_begin,
+    [OP_INVITE] = node_invite_make,      [OP_SCAN] = node_scan_begin,
+    [OP_RESTORE] = node_restore_begin,   [OP_LIST] = node_list_begin};
 
 static void op_begin(struct node *node, struct node_task *task)
 {
-    if (op_is_transaction(&task->op)) { /* it has waited for the time */
-        node_txn_begin(node, task);
-        return;
-    }
     if (!node_request_prepare(node, task))
         return;
     if (node_past_handles(&task->op))
         node_past_begin(node, task);
-    else if (task->op.kind == OP_SNAPSHOT)
-        node_snapshot_begin(node, task);
-    else if (op_changes_space(&task->op) && task->list.awaits_history)
-        node_space_await_history(node, task);
-    else if (task->op.kind == OP_TOKENS)
-        node_tokens_begin(node, task);
-    else if (task->op.kind == OP_INVITE)
-        node_invite_make(node, task);
-    else if (task->op.kind == OP_SCAN)
-        node_scan_begin(node, task);
-    else if (task->op.kind == OP_RESTORE)
-        node_restore_begin(node, task);
-    else if (task->op.kind == OP_LIST || op_changes_space(&task->op))
-        node_list_begin(node, task);
+    else if (op_begins[task->op.kind])
+        op_begins[task->op.kind](node, task);
     else
         node_request_route(node, task);
 }
 
 static void op_stored(struct node *node, struct node_task *task, enum status status)
 {
-    if (task->step == STEP_COMMIT)
-        node_update_committed(node, task, status);
-    else if (task->op.kind == OP_TOKENS)
-        node_tokens_stored(node, task, status);
-    else if (op_changes_space(&task->op))
-        node_space_reply(node, task, status);
-    else if (task->op.kind == OP_FORGET)
-        node_finish(node, task, &(struct node_outcome){.status = status});
-    else if (task->op.kind == OP_SERVICE)
-        node_services_stored(node, task, status);
-    else if (op_is_local_batch(&task->op))
-        node_pipeline_stored(node, task, status);
-    else
-        node_local_stored(node, task, status);
-}
-
-static void op_answered(struct node *node, struct node_task *task, const struct quorum_output *done)
-{
-    if (op_changes_space(&task->op))
-        node_space_listed(node, task, done);
-    else if (task->step == STEP_LIST)
-        node_list_done(node, task, done);
-    else if (task->step == STEP_SCAN)
-        node_scan_done(node, task, done);
-    else
-        node_coord_done(node, task, done);
+    (task->step == STEP_COMMIT ? node_update_committed : node_local_stored)(node, task, status);
 }
 
 static void op_expired(struct node *node, struct node_task *task)
@@ -99,26 +45,7 @@ static void op_expired(struct node *node, struct node_task *task)
         node_group_expired(node, task);
     else if (task->txn)
         node_txn_expired(node, task);
-    else if (op_is_local_batch(&task->op) ? node_txn_extend(node, task, true)
-                                          : node_request_fails_over(node, task))
-        return;
-    else if (task->op.kind == OP_LOOKUP && task->step == STEP_LIST)
-        node_verify_finish(node, task);
-    else if (task->op.kind == OP_CLUSTER)
-        node_census_end(node, task);
-    else if (task->op.kind == OP_JOBS)
-        node_jobs_finish(node, task);
-    else if (task->op.kind == OP_PUBLISH)
-        node_publish_end(node, task);
-    else if (node_mesh_asks_all(node, &task->op))
-        node_mesh_expired(node, task);
-    else if (task->op.kind == OP_KEYS)
-        node_keys_look(node, task, true);
-    else if (task->op.kind == OP_TOKENS || task->op.kind == OP_SERVICE)
-        op_stored(node, task, STATUS_DEADLINE);
-    else if (task->kind == TASK_SPAN)
-        node_task_end(node, task);
-    else
+    else if (!node_request_fails_over(node, task))
         node_request_fail(node, task, STATUS_DEADLINE);
 }
 
@@ -175,7 +102,7 @@ static void round_answered(struct node *node, struct node_task *round,
 
 // clang-format off
 #define OPERATION .begin = op_begin, .loaded = node_coord_row, .stored = op_stored, \
-                  .answered = op_answered, .logged = node_direct_logged, \
+                  .answered = node_coord_done, .logged = node_direct_logged, \
                   .expired = op_expired
 #define MERGE .loaded = node_replica_merge, .stored = node_replica_stored, .expired = node_task_end
 
@@ -183,7 +110,7 @@ const struct task_handlers node_task_handlers[] = {
     [TASK_CLIENT] = {OPERATION, .fail = node_request_fail, .finish = client_finish},
     [TASK_OP] = {OPERATION, .fail = node_request_fail, .finish = node_request_finish},
     [TASK_RECORD] = {OPERATION, .fail = node_request_fail, .finish = node_request_finish},
-    [TASK_SPAN] = {OPERATION, .fail = span_fail, .finish = node_request_finish},
+    [TASK_SPAN] = {.begin = op_begin, .expired = node_task_end, .fail = span_fail},
     [TASK_ROW] = {.begin = row_begin, .answered = node_restore_done, .expired = row_expired,
                   .loaded = node_misplaced_reloaded, .fail = node_restore_ended},
     [TASK_PUT] = {MERGE},

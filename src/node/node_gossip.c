@@ -71,7 +71,7 @@ void node_peer_message(struct node *node, const struct swim_from *sender,
             node_place_received(node, message->place.record);
         break;
     case MESSAGE_NAMESPACE:
-        node_space_received(node, message->namespace.record);
+        node_replicated_receive(node, sender->id8, message);
         break;
     case MESSAGE_FIND_NODE:
     case MESSAGE_NODES:

@@ -40,8 +40,9 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
         node_keys_received(node, peer, &message->keyring);
     else if (message->kind == MESSAGE_REFUSED)
         node_invite_refused(node, peer, status_from_wire(message->refused.status));
-    else if (message->kind == MESSAGE_TOKEN)
-        node_tokens_received(node, &message->token);
+    else if (message->kind == MESSAGE_ENTRY || message->kind == MESSAGE_TOKEN ||
+             message->kind == MESSAGE_HISTORY || message->kind == MESSAGE_SERVICE)
+        node_replicated_receive(node, peer, message);
     else if (message->kind == MESSAGE_KEYS)
         node_keys_asked(node, peer, frame, &message->keys);
     else if (message->kind == MESSAGE_CENSUS)
@@ -58,10 +59,9 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
         node_quota_message(node, peer, &message->used);
     else if (message->kind == MESSAGE_SPENT)
         node_spent_message(node, peer, &message->spent);
-    else if (message->kind == MESSAGE_SERVICE || message->kind == MESSAGE_HEALTH ||
-             message->kind == MESSAGE_SERVICES || message->kind == MESSAGE_DRAIN ||
-             message->kind == MESSAGE_BEAT || message->kind == MESSAGE_LOAD ||
-             message->kind == MESSAGE_CATALOG)
+    else if (message->kind == MESSAGE_HEALTH || message->kind == MESSAGE_SERVICES ||
+             message->kind == MESSAGE_DRAIN || message->kind == MESSAGE_BEAT ||
+             message->kind == MESSAGE_LOAD || message->kind == MESSAGE_CATALOG)
         node_services_message(node, peer, message);
     else if (message->kind == MESSAGE_RELAY)
         node_relay_message(node, peer, message);
@@ -79,8 +79,6 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
         node_nslock_message(node, peer, message);
     else if (message->kind >= MESSAGE_SQL_MAP && message->kind <= MESSAGE_INDEXES)
         node_sql_message(node, peer, frame, message);
-    else if (message->kind == MESSAGE_HISTORY)
-        node_policies_message(node, peer, &message->history);
     else if (message->kind == MESSAGE_PREPARE)
         node_strong_prepare(node, peer, frame, &message->prepare);
     else

@@ -7,6 +7,7 @@
 #include "quota/node_quota.h"
 #include "request/node_request.h"
 #include "txn.h"
+#include "txn/node_txn.h"
 
 #define PIPELINE_BYTES_MAX (1u << 20) /* of the rows that a batch replaces, and of its answers */
 #define PIPELINE_PARTS_MAX 128u
@@ -91,8 +92,27 @@ static void pipeline_run_all(struct node *node, const struct node_task *client,
     }
 }
 
+static void pipeline_stored(struct node *node, struct node_task *task, enum status status)
+{
+    struct node_outcome outcome = {.status = status};
+
+    if (status == STATUS_OK)
+        outcome.object = blob_slice(task->object);
+    else
+        outcome.outcome = status == STATUS_NO_SPACE ? OUTCOME_NOT_STORED : OUTCOME_UNKNOWN;
+    node_finish(node, task, &outcome);
+}
+
+static void pipeline_expired(struct node *node, struct node_task *task)
+{
+    if (!node_txn_extend(node, task, true))
+        node_request_fail(node, task, STATUS_DEADLINE);
+}
+
 void node_pipeline_begin(struct node *node, struct node_task *task)
 {
+    static const struct task_handlers handlers = {.stored = pipeline_stored,
+                                                  .expired = pipeline_expired};
     uint32_t first = node->fx->count;
     uint32_t pending = store_pending_count(node->pending);
     struct buffer answers;
@@ -103,21 +123,11 @@ void node_pipeline_begin(struct node *node, struct node_task *task)
     node_task_answer(task, slice_of(answers.data, answers.size), 1);
     buffer_close(&answers);
     if (node->ports.store.is_immediate || store_pending_count(node->pending) == pending) {
-        node_pipeline_stored(node, task, STATUS_OK);
+        pipeline_stored(node, task, STATUS_OK);
         return;
     }
+    task->handlers = &handlers;
     node_atomic_join(node, first, true);
     node_task_go(task, STEP_WRITE);
     task->coord.is_sent = true;
-}
-
-void node_pipeline_stored(struct node *node, struct node_task *task, enum status status)
-{
-    struct node_outcome outcome = {.status = status};
-
-    if (status == STATUS_OK)
-        outcome.object = blob_slice(task->object);
-    else
-        outcome.outcome = status == STATUS_NO_SPACE ? OUTCOME_NOT_STORED : OUTCOME_UNKNOWN;
-    node_finish(node, task, &outcome);
 }

@@ -15,7 +15,7 @@ static void quorum_output(struct node *node, const void *deferred)
     switch (fact->kind) {
     case QUORUM_DONE:
         if (task)
-            node->handlers[task->kind].answered(node, task, fact);
+            node_task_call(task, answered, node, task, fact);
         break;
     case QUORUM_SEND_LIST:
         node_list_send(node, fact);

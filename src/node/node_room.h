@@ -65,8 +65,6 @@ bool node_overlay_is_watched(void *context, const struct node_id *id);
 /* node_pipeline.c */
 /* Runs a local batch (txn.h). */
 void node_pipeline_begin(struct node *node, struct node_task *task);
-/* Replies to a local batch whose commit has finished. */
-void node_pipeline_stored(struct node *node, struct node_task *task, enum status status);
 
 /* node_rejoin.c */
 enum status node_rejoin(struct node *node);

@@ -170,7 +170,7 @@ enum status node_new(struct node **made, const struct node_config *config,
     if (!node->tokens ||
         pool_init(&node->tasks, sizeof(struct node_task), config->operations_max * 2) !=
             STATUS_OK ||
-        heap_init(&node->timers, node->tasks.capacity + config->links_max + SUBSYSTEM_COUNT) !=
+        heap_init(&node->timers, node->tasks.capacity + config->links_max + 2 * SUBSYSTEM_COUNT) !=
             STATUS_OK ||
         !node_subsystems_open(node, subsystems) || !rooms_protocol(node)) {
         node_delete(node);

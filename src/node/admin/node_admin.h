@@ -16,8 +16,6 @@ void node_census_begin(struct node *node, struct node_task *task);
 /* Handles a status query for a subtree of cells, or the reply to one. */
 void node_census_message(struct node *node, uint64_t peer, const struct frame *frame,
                          const struct message_census *census);
-/* Replies with what the cells have reported so far, and ends the task. */
-void node_census_end(struct node *node, struct node_task *task);
 
 /* --- node_events.c */
 
@@ -31,20 +29,16 @@ void node_jobs_begin(struct node *node, struct node_task *task);
 /* Handles another peer's query for jobs, or the reply to ours. */
 void node_jobs_message(struct node *node, uint64_t peer, const struct frame *frame,
                        const struct message *message);
-/* Replies with the jobs that the peers have reported so far, and ends the task. */
-void node_jobs_finish(struct node *node, struct node_task *task);
 
 /* --- node_keys_ask.c */
 
-/* Starts a keyring command from a client or from another cell. */
+/* Starts a keyring command. */
 void node_keys_begin(struct node *node, struct node_task *task);
 /* Reports the saved keyring to the peers that are waiting for it. */
 void node_keys_answer(struct node *node);
 /* Handles a peer's query for our saved keyring, or its report of its own. */
 void node_keys_asked(struct node *node, uint64_t peer, const struct frame *frame,
                      const struct message_keys *keys);
-/* Continues a keyring command after a peer has answered, or after its timer (`is_over`). */
-void node_keys_look(struct node *node, struct node_task *task, bool is_over);
 
 /* --- node_members.c */
 
@@ -67,8 +61,6 @@ void node_spaces_begin(struct node *node, struct node_task *task);
 /* Handles such a query, or the reply to ours. */
 void node_mesh_message(struct node *node, uint64_t peer, const struct frame *frame,
                        const struct message_mesh *mesh);
-/* Asks silent cells again. At the deadline, it replies with what the peers have reported. */
-void node_mesh_expired(struct node *node, struct node_task *task);
 
 /* --- node_query.c */
 
@@ -84,20 +76,15 @@ void node_query_ready(struct node *node, const struct op *op, struct result *res
 /* Describes each peer's share of the partitions. */
 void node_ring(struct node *node, const struct op *op, struct result *result);
 
-/* --- node_settings.c */
+/* --- node_settings_show.c, node_settings_change.c */
 
 /* Answers a read of namespace settings from this peer's copy. */
 void node_space_query(struct node *node, const struct op *op, struct result *result);
 /* Stores settings, through node_space_change if that involves other peers. */
 void node_space_put(struct node *node, struct node_task *task);
-/* Replies to a change of settings that is durable or has failed, and ends its task. */
-void node_space_reply(struct node *node, struct node_task *task, enum status status);
 /* Changes or resets settings. A change that affects the meaning or placement of keys is made only
  * if a listing finds the namespace empty. */
 void node_space_change(struct node *node, struct node_task *task);
-/* Continues a change of settings with the listing that it started. */
-void node_space_await_history(struct node *node, struct node_task *task);
-void node_space_listed(struct node *node, struct node_task *task, const struct quorum_output *done);
 
 /* --- node_view.c */
 

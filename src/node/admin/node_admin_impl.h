@@ -12,9 +12,8 @@ void node_picture_show(struct node *node, const struct node_task *task, struct r
 /* node_census.c */
 const struct result_cell *node_census_cells(struct node *node, const struct node_task *task,
                                             uint32_t *count);
-bool node_census_is_open(struct node *node, const struct node_task *task);
-void node_census_ask(struct node *node, struct node_task *task);
-bool node_census_goes_on(struct node *node, struct node_task *task);
+bool node_census_ask(struct node *node, struct node_task *task, uint64_t to, unsigned span,
+                     const struct message *question);
 void node_census_tell(struct node *node, struct node_task *task, uint32_t missing);
 
 /* node_cluster.c */
@@ -51,11 +50,11 @@ struct slice node_listeners_total(struct node *node, const struct node_task *tas
 
 /* node_mesh.c */
 #define MESH_FACTS_MAX 262144u /* bytes of a report */
-/* Returns all reports; node_mesh_next reads that of one peer, or returns false at the end. */
-struct reader node_mesh_facts(struct node *node, const struct node_task *task);
-bool node_mesh_next(struct reader *all, uint64_t *peer, struct reader *facts);
 
-/* node_jobs.c */
+/* node_keys_ask.c */
+extern const struct broadcast_kind node_keys_broadcast;
+/* Starts a keyring command for the subtrees of cells from bit `from` on. */
+void node_keys_start(struct node *node, struct node_task *task, uint8_t from);
 
 /* node_picture.c */
 /* Bytes of each row in a picture of the mesh, of a key at least so many (node_picture.c). */
@@ -68,6 +67,21 @@ bool node_mesh_next(struct reader *all, uint64_t *peer, struct reader *facts);
 
 /* node_picture_tell says what this peer sees and does. */
 struct slice node_picture_tell(struct node *node, const struct message_mesh *ask);
+
+/* node_settings.c, node_settings_show.c; each is explained where it is defined */
+#define SPACE_DEFAULT "_default"
+bool node_space_is_there(const struct space_record *record);
+struct space_settings node_space_own(const struct space_record *record);
+void node_space_describe(struct node *node, struct slice name, struct result_space *shown);
+enum status node_space_check(struct node *node, const struct op *op);
+bool node_space_sets_history(const struct op *op);
+bool node_space_changes_policy(const struct node *node, const struct op *op);
+void node_space_end_snapshots(struct node *node, struct slice ns);
+enum status node_space_publish(struct node *node, const struct op *op,
+                               const struct space_settings *settings);
+bool node_space_moves_keys(const struct node *node, const struct op *op);
+enum status node_space_store(struct node *node, const struct op *request, bool is_empty);
+bool node_space_needs_listing(struct node *node, const struct op *op);
 
 /* node_spaces.c */
 /* node_spaces_tell says what this peer holds, node_spaces_show what all do. */

@@ -281,13 +281,13 @@ void node_picture_show(struct node *node, const struct node_task *task, struct r
                             .since = task->op.mesh.since,
                             .last =
                                 node_wall_ago(node, SETTLED_MS + MESH_SAMPLE_MS) / MESH_SAMPLE_MS};
-    struct reader all = node_mesh_facts(node, task), in, *pasts;
+    struct reader all = node_broadcast_replies(node, task), in, *pasts;
     uint64_t peer, first = UINT64_MAX;
 
     canvas_peers(&canvas);
     canvas_room(&canvas, reader_left(&all));
     pasts = effects_alloc(node->fx, mesh->peer_count * sizeof(*pasts) + 1);
-    while (node_mesh_next(&all, &peer, &in)) {
+    while (node_broadcast_next(&all, &peer, &in)) {
         canvas.by = canvas_place(&canvas, peer);
         if (canvas.by == MESH_NONE)
             continue;

@@ -3,13 +3,11 @@
  * asked tells of its own and asks one peer in each subtree beside it, who does the same for its
  * part, like a listing (node_span.c).
  *
- * The answers gather in the task's object, a row for each cell. A subtree from which none has come
- * yet stands in there as one silent cell, and stays if none comes. */
+ * A reply is kept as: size u8 | key counts | a row for each cell. A subtree from which none comes
+ * is shown as one silent cell. */
 #include "node_admin_impl.h"
-#include "keys/node_keys.h"
 
 #define CENSUS_US INSTANT_S(1) /* for all answers; what lies behind a peer gets three quarters */
-#define TRY_US INSTANT_MS(400) /* then another peer of a silent subtree is asked as well */
 #define ROW_SIZE 46u           /* id8 | bits u8 | is_silent u8 | u32 x 5 | stamp u64 | by u64 */
 
 bool node_census_is_wide(const struct node *node, const struct op *op)
@@ -70,17 +68,31 @@ static struct result_cell census_own(const struct node *node, uint32_t missing)
     return own;
 }
 
-/* Tells whether a row stands for a whole subtree that was asked and has not answered. */
-static bool census_waits(const struct node *node, const struct result_cell *cell)
+/* Encodes the cells of all subtrees. */
+static struct slice census_rows(struct node *node, const struct node_task *task)
 {
-    return cell->is_silent && cell->bits == id8_prefix(cell->id8, node->self) + 1;
+    struct reader all = node_broadcast_replies(node, task), in;
+    struct writer out = effects_writer(node->fx, reader_left(&all) + CELL_DEPTH_MAX * ROW_SIZE);
+    uint64_t peer;
+
+    for (unsigned bucket = 0; bucket < BROADCAST(task)->scope.depth; bucket++)
+        if (BROADCAST(task)->missing >> bucket & 1)
+            census_write(node,
+                         &(struct result_cell){.id8 = node->self ^ 1ull << (63 - bucket),
+                                               .bits = (uint8_t)(bucket + 1),
+                                               .is_silent = true},
+                         &out);
+    while (node_broadcast_next(&all, &peer, &in)) {
+        (void)read_slice(&in, read_u8(&in));
+        write_slice(&out, read_slice(&in, reader_left(&in) / ROW_SIZE * ROW_SIZE));
+    }
+    return writer_done(&out);
 }
 
-/* All rows so far, in the arena. */
 const struct result_cell *node_census_cells(struct node *node, const struct node_task *task,
                                             uint32_t *count)
 {
-    struct reader in = reader_over(blob_slice(task->object));
+    struct reader in = reader_over(census_rows(node, task));
     struct result_cell *cells =
         effects_alloc(node->fx, (reader_left(&in) / ROW_SIZE + 1) * sizeof(*cells));
 
@@ -89,78 +101,17 @@ const struct result_cell *node_census_cells(struct node *node, const struct node
     return cells;
 }
 
-/* Tells whether some subtree has still to answer. */
-bool node_census_is_open(struct node *node, const struct node_task *task)
+bool node_census_ask(struct node *node, struct node_task *task, uint64_t to, unsigned span,
+                     const struct message *question)
 {
-    uint32_t count;
-    const struct result_cell *cells = node_census_cells(node, task, &count);
+    struct message ask = {
+        .kind = MESSAGE_CENSUS,
+        .census = {.span = (uint8_t)span,
+                   .patience_ms = 1 + (uint32_t)(node_broadcast_patience(node, task) / 1000u),
+                   .keys = task->op.kind == OP_KEYS}};
 
-    for (uint32_t i = 0; i < count; i++)
-        if (census_waits(node, &cells[i]))
-            return true;
-    return false;
-}
-
-/* Asks one peer of each subtree that has not answered, and comes back for those who stay silent. */
-static void census_try(struct node *node, struct node_task *task, bool is_retry)
-{
-    uint64_t left = task->deadline > node->now ? task->deadline - node->now : 0;
-    struct message ring = {.kind = MESSAGE_KEYRING};
-    struct message ask = {.kind = MESSAGE_CENSUS,
-                          .census = {.patience_ms = 1 + (uint32_t)((left - left / 4) / 1000u),
-                                     .keys = task->op.kind == OP_KEYS}};
-    struct frame head = {.priority = 1, .request = task->id};
-    uint32_t count;
-    const struct result_cell *cells = node_census_cells(node, task, &count);
-
-    if (ask.census.keys) /* nobody can acknowledge what has not come */
-        ring = node_keys_message(node);
-    for (uint32_t i = 0; i < count; i++) {
-        uint64_t peer;
-
-        if (!census_waits(node, &cells[i]))
-            continue;
-        if (is_retry)
-            node_cell_contact_failed(node, cells[i].bits - 1u);
-        peer = node_cell_contact(node, cells[i].bits - 1u); /* it has recent key counts */
-        ask.census.span = (uint8_t)(cells[i].bits + 1);
-        if (peer && ask.census.keys)
-            (void)node_send_plain(node, peer, &ring);
-        if (peer)
-            (void)node_send(node, peer, &head, &ask);
-    }
-    heap_set(&node->timers, &task->timer.in_timers,
-             instant_min(task->deadline, node->now + TRY_US));
-}
-
-/* Asks all other cells; there may be none. */
-void node_census_ask(struct node *node, struct node_task *task)
-{
-    unsigned depth = node_cell_depth(node), from = task->kind == TASK_SPAN ? task->span : 0;
-    struct writer out;
-
-    blob_drop(&task->object);
-    task->object = from < depth ? blob_new((depth - from) * ROW_SIZE) : NULL;
-    if (!task->object)
-        return;
-    out = writer_over(task->object->data, task->object->size);
-    for (unsigned bucket = from; bucket < depth; bucket++) {
-        const struct result_cell silent = {.id8 = node->self ^ 1ull << (63 - bucket),
-                                           .bits = (uint8_t)(bucket + 1),
-                                           .is_silent = true};
-
-        census_write(node, &silent, &out);
-    }
-    census_try(node, task, false);
-}
-
-/* Time has passed. True: there is more of it; whoever is silent may not be the only one there. */
-bool node_census_goes_on(struct node *node, struct node_task *task)
-{
-    if (node->now >= task->deadline)
-        return false;
-    census_try(node, task, true);
-    return true;
+    (void)question;
+    return node_broadcast_send(node, task, to, &ask);
 }
 
 /* --- key counts */
@@ -174,34 +125,33 @@ static void keys_add(struct result_copies *sum, const struct result_copies *more
     sum->is_about |= more->is_about;
 }
 
-static void keys_read(struct node_task *task, unsigned bucket, struct slice bytes)
-{
-    struct reader in = reader_over(bytes);
-    struct result_copies keys = {.full = read_u64(&in)};
-
-    keys.fewer = read_u64(&in);
-    keys.single = read_u64(&in);
-    keys.none = read_u64(&in);
-    keys.is_about = read_u8(&in) != 0;
-    if (in.is_bad)
-        return;
-    keys_add(&task->census.keys, &keys, 1);
-    task->census.counted |= 1u << bucket;
-}
-
 /* Adds the keys of the other cells to those of this one. A subtree that has not reported them is
  * estimated from this cell, because keys are spread evenly by their hashes. */
-static void keys_total(const struct node *node, const struct node_task *task,
-                       struct result_copies *keys)
+static void keys_total(struct node *node, const struct node_task *task, struct result_copies *keys)
 {
-    unsigned depth = node_cell_depth(node), from = task->kind == TASK_SPAN ? task->span : 0;
+    const struct broadcast_scope *scope = &BROADCAST(task)->scope;
+    struct reader all = node_broadcast_replies(node, task), reply;
     struct result_copies own = *keys;
+    uint32_t counted = 0;
+    uint64_t peer;
 
+    while (node_broadcast_next(&all, &peer, &reply)) {
+        struct reader in = reader_over(read_slice(&reply, read_u8(&reply)));
+        struct result_copies more = {.full = read_u64(&in)};
+
+        more.fewer = read_u64(&in);
+        more.single = read_u64(&in);
+        more.none = read_u64(&in);
+        more.is_about = read_u8(&in) != 0;
+        if (in.is_bad)
+            continue;
+        keys_add(keys, &more, 1);
+        counted |= 1u << id8_prefix(peer, node->self);
+    }
     own.is_about = true;
-    for (unsigned bucket = from; bucket < depth; bucket++)
-        if (!(task->census.counted >> bucket & 1))
-            keys_add(keys, &own, UINT64_C(1) << (depth - bucket - 1));
-    keys_add(keys, &task->census.keys, 1);
+    for (unsigned bucket = scope->from; bucket < scope->depth; bucket++)
+        if (!(counted >> bucket & 1))
+            keys_add(keys, &own, UINT64_C(1) << (scope->depth - bucket - 1));
 }
 
 static struct slice keys_write(struct node *node, const struct node_task *task)
@@ -219,55 +169,9 @@ static struct slice keys_write(struct node *node, const struct node_task *task)
     return writer_done(&out);
 }
 
-/* A subtree has answered: its cells take the place of the row that stood for it. */
-static void census_take(struct node *node, struct node_task *task, unsigned bucket,
-                        const struct message_census *reply)
-{
-    struct slice cells = reply->cells;
-    struct blob *grown = blob_new(blob_slice(task->object).size + cells.size);
-    struct reader in = reader_over(blob_slice(task->object));
-    bool is_asked = false;
-    struct writer out;
-
-    if (!grown)
-        return;
-    out = writer_over(grown->data, grown->size);
-    while (reader_left(&in) >= ROW_SIZE) {
-        struct slice bytes = read_slice(&in, ROW_SIZE);
-        struct reader row = reader_over(bytes);
-        struct result_cell cell = census_read(node, &row);
-
-        if (census_waits(node, &cell) && cell.bits == bucket + 1)
-            is_asked = true;
-        else
-            write_slice(&out, bytes);
-    }
-    write_slice(&out, cells);
-    grown->size = out.size;
-    if (!is_asked) {
-        blob_drop(&grown);
-        return;
-    }
-    blob_drop(&task->object);
-    task->object = grown;
-    if (task->op.kind == OP_CLUSTER)
-        keys_read(task, bucket, reply->keys_held);
-}
-
 /* --- who asks */
 
-void node_census_begin(struct node *node, struct node_task *task)
-{
-    node_task_go(task, STEP_LIST);
-    task->deadline = instant_min(task->deadline, node->now + CENSUS_US);
-    heap_set(&node->timers, &task->timer.in_timers, task->deadline);
-    node_census_ask(node, task);
-    if (!node_census_is_open(node, task))
-        node_census_end(node, task);
-}
-
-/* Everybody has answered, or time is up. */
-void node_census_end(struct node *node, struct node_task *task)
+static void census_finish(struct node *node, struct node_task *task)
 {
     static const struct node_outcome outcome = {.status = STATUS_OK};
     struct result_cluster *cluster;
@@ -275,9 +179,6 @@ void node_census_end(struct node *node, struct node_task *task)
     struct result *result;
     uint32_t count;
 
-    ensure(task->op.kind == OP_CLUSTER);
-    if (node_census_is_open(node, task) && node_census_goes_on(node, task))
-        return;
     if (task->kind == TASK_SPAN) {
         node_census_tell(node, task, 0);
         return;
@@ -298,13 +199,28 @@ void node_census_end(struct node *node, struct node_task *task)
     node_task_end(node, task);
 }
 
+static const struct broadcast_kind census_broadcast = {.ask = node_census_ask,
+                                                       .finish = census_finish};
+
+static void census_start(struct node *node, struct node_task *task, uint8_t from)
+{
+    struct broadcast_scope scope = {BROADCAST_NO_MEMBERS, from, (uint8_t)node_cell_depth(node)};
+
+    node_broadcast_start(node, task, &census_broadcast, scope, CENSUS_US, NULL);
+}
+
+void node_census_begin(struct node *node, struct node_task *task)
+{
+    census_start(node, task, 0);
+}
+
 /* --- who is asked */
 
 /* Tells the asker of our cell, in which so many have not acknowledged the keys, and of those behind
  * us. */
 void node_census_tell(struct node *node, struct node_task *task, uint32_t missing)
 {
-    struct slice others = blob_slice(task->object);
+    struct slice others = census_rows(node, task);
     struct result_cell own = census_own(node, missing);
     struct writer out = effects_writer(node->fx, ROW_SIZE + others.size);
     struct message reply = {.kind = MESSAGE_CENSUS, .census = {.is_reply = 1}};
@@ -331,30 +247,31 @@ static void census_asked(struct node *node, uint64_t peer, const struct frame *f
     if (!task)
         return;
     task->op.kind = census->keys ? OP_KEYS : OP_CLUSTER;
-    task->span = (uint8_t)(census->span - 1);
     task->origin = peer;
     task->request = frame->request;
     node_task_timed(node, task, census->patience_ms);
     if (census->keys)
-        node_keys_begin(node, task);
+        node_keys_start(node, task, (uint8_t)(census->span - 1));
     else
-        node_census_begin(node, task);
+        census_start(node, task, (uint8_t)(census->span - 1));
 }
 
 void node_census_message(struct node *node, uint64_t peer, const struct frame *frame,
                          const struct message_census *census)
 {
-    struct node_task *task = node_task_find(node, frame->request);
+    struct node_task *task = node_broadcast_find(node, &census_broadcast, frame->request);
+    struct writer out = effects_writer(node->fx, 1 + census->keys_held.size + census->cells.size);
 
     if (!census->is_reply) {
         census_asked(node, peer, frame, census);
         return;
     }
-    if (!task || (task->op.kind != OP_CLUSTER && task->op.kind != OP_KEYS) || peer == node->self)
+    task = task ? task : node_broadcast_find(node, &node_keys_broadcast, frame->request);
+    if (!task || !node_broadcast_awaits(node, task, peer))
         return;
-    census_take(node, task, id8_prefix(peer, node->self), census);
-    if (task->op.kind == OP_KEYS)
-        node_keys_look(node, task, false);
-    else if (!node_census_is_open(node, task))
-        node_census_end(node, task);
+    write_u8(&out, (uint8_t)census->keys_held.size);
+    write_slice(&out, census->keys_held);
+    write_slice(&out, census->cells);
+    node_broadcast_keep(task, peer, writer_done(&out));
+    node_broadcast_subtree_replied(node, task, peer, true);
 }

@@ -116,13 +116,7 @@ static void copies_ask(struct node *node)
         list_for_each (&node->peer_list, link)
             list_entry(link, struct node_peer, in_peers)->copies = (struct node_copies_told){0};
     node->state.copies->asked = node->now;
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
-        uint64_t id8 = id_prefix(&view->id);
-
-        if (id8 != node->self && node_peer_is_reachable(node, id8))
-            (void)node_send_plain(node, id8, &ask);
-    }
+    node_send_each(node, TO_REACHABLE, &ask);
 }
 
 /* `part` of `whole` when that is `all`. */

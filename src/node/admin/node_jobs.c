@@ -83,29 +83,20 @@ static void jobs_serve(struct node *node, const struct message_jobs *request,
     reply->jobs = writer_done(out);
 }
 
-/* --- everybody's. The task's object is what came: per peer id8 | size u16 | jobs | size u8 |
- * about | size u16 | rollback. */
+/* --- all peers. A reply is kept as: size u16 | jobs | size u8 | about | rollback */
 
-static void jobs_add(struct node_task *task, uint64_t peer, const struct message_jobs *told)
+static void jobs_keep(struct node *node, struct node_task *task, uint64_t peer,
+                      const struct message_jobs *reply)
 {
-    struct slice had = blob_slice(task->object);
-    struct blob *grown =
-        blob_new(had.size + 13 + told->jobs.size + told->about.size + told->rollback.size);
-    struct writer out;
+    struct writer out =
+        effects_writer(node->fx, 3 + reply->jobs.size + reply->about.size + reply->rollback.size);
 
-    if (!grown)
-        return;
-    out = writer_over(grown->data, grown->size);
-    write_slice(&out, had);
-    write_u64(&out, peer);
-    write_u16(&out, (uint16_t)told->jobs.size);
-    write_slice(&out, told->jobs);
-    write_u8(&out, (uint8_t)told->about.size);
-    write_slice(&out, told->about);
-    write_u16(&out, (uint16_t)told->rollback.size);
-    write_slice(&out, told->rollback);
-    blob_drop(&task->object);
-    task->object = grown;
+    write_u16(&out, (uint16_t)reply->jobs.size);
+    write_slice(&out, reply->jobs);
+    write_u8(&out, (uint8_t)reply->about.size);
+    write_slice(&out, reply->about);
+    write_slice(&out, reply->rollback);
+    node_broadcast_keep(task, peer, writer_done(&out));
 }
 
 /* Returns the peer that receives the op's order, or 0. Only its name counts, and not its id,
@@ -118,47 +109,36 @@ static uint64_t jobs_target(struct node *node, const struct op *op)
     return slice_equal(op->jobs.peer, slice_of(name.text, name.size)) ? id8 : 0;
 }
 
-void node_jobs_begin(struct node *node, struct node_task *task)
+static struct message jobs_question(struct node *node, const struct op *op, uint64_t to)
 {
-    struct frame head = {.priority = 1, .request = task->id};
-    struct message ask = {.kind = MESSAGE_JOBS}, own = {.kind = MESSAGE_JOBS}, order = ask;
-    uint64_t told = jobs_target(node, &task->op);
-    uint8_t room[JOB_KINDS * JOB_SIZE];
-    struct writer out = writer_over(room, sizeof(room));
+    struct message ask = {.kind = MESSAGE_JOBS};
 
-    node_task_go(task, STEP_LIST);
-    order.jobs.ends = task->op.jobs.cancels_deletion;
-    order.jobs.cancels_resize = task->op.jobs.cancels_resize;
-    order.jobs.cancels_rollback = task->op.jobs.cancels_rollback;
-    order.jobs.order = (uint8_t)task->op.jobs.order;
-    order.jobs.needed_kind = task->op.jobs.needed_kind;
-    jobs_serve(node, told == node->self ? &order.jobs : &ask.jobs, &own.jobs, &out);
-    jobs_add(task, node->self, &own.jobs);
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        uint64_t id8 = id_prefix(&swim_at(node->swim, i)->id);
-
-        if (id8 == node->self || !node_peer_is_reachable(node, id8))
-            continue;
-        if (node_send(node, id8, &head, id8 == told ? &order : &ask))
-            task->jobs.open++;
-        else
-            task->jobs.silent++;
-    }
-    task->deadline = instant_min(task->deadline, node->now + JOBS_WAIT_US);
-    heap_set(&node->timers, &task->timer.in_timers, task->deadline);
-    if (task->jobs.open == 0)
-        node_jobs_finish(node, task);
+    if (to == jobs_target(node, op))
+        ask.jobs = (struct message_jobs){.ends = op->jobs.cancels_deletion,
+                                         .cancels_resize = op->jobs.cancels_resize,
+                                         .cancels_rollback = op->jobs.cancels_rollback,
+                                         .order = (uint8_t)op->jobs.order,
+                                         .needed_kind = op->jobs.needed_kind};
+    return ask;
 }
 
-static void jobs_read(struct node *node, struct reader *all, struct result_job *jobs,
+static bool jobs_ask(struct node *node, struct node_task *task, uint64_t to, unsigned span,
+                     const struct message *question)
+{
+    struct message ask = jobs_question(node, &task->op, to);
+
+    (void)span, (void)question;
+    return node_broadcast_send(node, task, to, &ask);
+}
+
+static void jobs_read(struct node *node, uint64_t peer, struct reader *all, struct result_job *jobs,
                       uint32_t *count)
 {
-    uint64_t peer = read_u64(all);
     struct reader in = reader_over(read_slice(all, read_u16(all)));
     struct slice about = read_slice(all, read_u8(all));
     const struct swim_view *view = swim_find(node->swim, peer);
 
-    if (node_rollback_job_decode(node, read_slice(all, read_u16(all)), &jobs[*count])) {
+    if (node_rollback_job_decode(node, read_slice(all, reader_left(all)), &jobs[*count])) {
         jobs[*count].id = view ? view->id : *node_self(node);
         jobs[*count].name = jobs[*count].of = node_peer_name(node, peer);
         ++*count;
@@ -241,20 +221,19 @@ static void jobs_add_moves(struct node *node, struct result_job *jobs, uint32_t 
 }
 
 /* Shows what came; who did not answer is counted. */
-void node_jobs_finish(struct node *node, struct node_task *task)
+static void jobs_finish(struct node *node, struct node_task *task)
 {
     struct node_outcome outcome = {.status = STATUS_OK};
     struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
-    struct slice all = effects_copy(node->fx, blob_slice(task->object));
-    size_t most = all.size / JOB_SIZE + 1 + (node->place ? place_count(node->place) : 0) +
+    struct reader all = node_broadcast_replies(node, task), in;
+    size_t most = reader_left(&all) / JOB_SIZE + 1 + (node->place ? place_count(node->place) : 0) +
                   (node->spaces ? place_spaces_count(node->spaces) : 0);
     struct result_job *jobs = effects_alloc(node->fx, most * sizeof(*jobs));
-    struct reader in = reader_over(all);
+    uint64_t peer;
     uint32_t reported;
 
-    ensure(task->op.kind == OP_JOBS);
-    while (reader_left(&in) > 0)
-        jobs_read(node, &in, jobs, &result->jobs.count);
+    while (node_broadcast_next(&all, &peer, &in))
+        jobs_read(node, peer, &in, jobs, &result->jobs.count);
     reported = result->jobs.count;
     jobs_add_stalled(node, jobs, &result->jobs.count);
     for (uint32_t i = reported; i < result->jobs.count; i++)
@@ -266,14 +245,28 @@ void node_jobs_finish(struct node *node, struct node_task *task)
     jobs_add_moves(node, jobs, &result->jobs.count);
     result->jobs.items = jobs;
     result->is_one_cell = node_cell_view(node) > 0;
-    result->silent_count = task->jobs.open + task->jobs.silent;
+    result->silent_count = BROADCAST(task)->open + BROADCAST(task)->silent;
     node_task_end(node, task);
+}
+
+static const struct broadcast_kind jobs_broadcast = {.ask = jobs_ask, .finish = jobs_finish};
+
+void node_jobs_begin(struct node *node, struct node_task *task)
+{
+    struct message ask = jobs_question(node, &task->op, node->self);
+    struct writer out = effects_writer(node->fx, JOB_KINDS * JOB_SIZE);
+    struct message_jobs own = {0};
+
+    jobs_serve(node, &ask.jobs, &own, &out);
+    jobs_keep(node, task, node->self, &own);
+    node_broadcast_start(node, task, &jobs_broadcast, (struct broadcast_scope){0}, JOBS_WAIT_US,
+                         NULL);
 }
 
 void node_jobs_message(struct node *node, uint64_t peer, const struct frame *frame,
                        const struct message *message)
 {
-    struct node_task *task = node_task_find(node, frame->request);
+    struct node_task *task = node_broadcast_find(node, &jobs_broadcast, frame->request);
     uint8_t room[JOB_KINDS * JOB_SIZE];
     struct writer out = writer_over(room, sizeof(room));
     struct message reply = {.kind = MESSAGE_JOBS, .jobs = {.is_reply = 1}};
@@ -281,11 +274,8 @@ void node_jobs_message(struct node *node, uint64_t peer, const struct frame *fra
     if (!message->jobs.is_reply) {
         jobs_serve(node, &message->jobs, &reply.jobs, &out);
         node_send_reply(node, peer, frame->request, &reply);
-        return;
+    } else if (task) {
+        jobs_keep(node, task, peer, &message->jobs);
+        node_broadcast_member_replied(node, task);
     }
-    if (!task || task->kind != TASK_CLIENT || task->op.kind != OP_JOBS || task->jobs.open == 0)
-        return;
-    jobs_add(task, peer, &message->jobs);
-    if (--task->jobs.open == 0)
-        node_jobs_finish(node, task);
 }

@@ -18,6 +18,13 @@
 
 #define KEYS_WAIT_US INSTANT_MS(1500) /* for answers: each is one write to a disk */
 
+struct task_keys {
+    struct node_broadcast broadcast;
+    uint32_t round;  /* of questions */
+    bool is_changed; /* the step is made, and the broadcast asks who has acknowledged it */
+};
+#define KEYS(task) TASK_STATE(task, struct task_keys)
+
 static bool keys_is_member(struct node *node, uint64_t id8)
 {
     const struct place_record *record = place_find(node->place, id8);
@@ -61,32 +68,28 @@ static enum key_ack keys_ack(struct node *node, uint64_t id8, uint32_t round)
                : KEY_BEHIND;
 }
 
-/* Asks all members, and waits. What is still to come of questions before counts no more. */
+/* A peer of another cell cannot acknowledge a keyring that it has not received. */
+static bool keys_ask_one(struct node *node, struct node_task *task, uint64_t to, unsigned span,
+                         const struct message *question)
+{
+    struct message ring = node_keys_message(node);
+
+    if (KEYS(task)->is_changed || span != 0)
+        (void)node_send_plain(node, to, &ring);
+    return span != 0 ? node_census_ask(node, task, to, span, NULL)
+                     : node_broadcast_send(node, task, to, question);
+}
+
+/* Asks all members and cells. Replies to earlier questions no longer count. */
 static void keys_ask(struct node *node, struct node_task *task, bool is_changed)
 {
+    struct broadcast_scope scope = {0, BROADCAST(task)->scope.from, (uint8_t)node_cell_depth(node)};
+    struct message ask = {.kind = MESSAGE_KEYS, .keys.round = ++node->state.keys->round};
+
     node_task_number(node, task);
-
-    struct frame head = {.priority = 1, .request = task->id};
-    struct message ring = node_keys_message(node);
-    struct message ask = {.kind = MESSAGE_KEYS};
-    uint64_t *ids;
-    uint32_t count = keys_members(node, &ids);
-
-    node_task_go(task, STEP_LIST);
-    task->keys.is_changed = is_changed;
-    task->keys.round = ++node->state.keys->round;
-    ask.keys.round = task->keys.round;
-    for (uint32_t i = 0; i < count; i++) {
-        if (!node_peer_is_reachable(node, ids[i]))
-            continue;
-        if (is_changed)
-            (void)node_send_plain(node, ids[i], &ring);
-        (void)node_send(node, ids[i], &head, &ask);
-    }
-    task->deadline = instant_min(task->deadline, node->now + KEYS_WAIT_US);
-    heap_set(&node->timers, &task->timer.in_timers, task->deadline);
-    node_census_ask(node, task);
-    node_keys_look(node, task, false);
+    KEYS(task)->is_changed = is_changed;
+    KEYS(task)->round = ask.keys.round;
+    node_broadcast_start(node, task, &node_keys_broadcast, scope, KEYS_WAIT_US, &ask);
 }
 
 /* Counts the members of our cell that have not acknowledged the ring. */
@@ -96,7 +99,7 @@ static uint32_t keys_missing(struct node *node, const struct node_task *task)
     uint32_t count = keys_members(node, &ids), missing = !node_keys_are_saved(node);
 
     for (uint32_t i = 0; i < count; i++)
-        missing += keys_ack(node, ids[i], task->keys.round) != KEY_ACKNOWLEDGED;
+        missing += keys_ack(node, ids[i], KEYS(task)->round) != KEY_ACKNOWLEDGED;
     return missing;
 }
 
@@ -116,7 +119,7 @@ static void keys_finish(struct node *node, struct node_task *task, enum status s
     for (uint32_t i = 0; i < count; i++)
         members[i] = (struct result_key_member){.id8 = ids[i],
                                                 .name = node_peer_name(node, ids[i]),
-                                                .ack = keys_ack(node, ids[i], task->keys.round)};
+                                                .ack = keys_ack(node, ids[i], KEYS(task)->round)};
     members[count] = (struct result_key_member){.id8 = node->self,
                                                 .name = node->config.name,
                                                 .ack = node_keys_are_saved(node) ? KEY_ACKNOWLEDGED
@@ -178,26 +181,19 @@ static void keys_step(struct node *node, struct node_task *task)
     seal_keyring_wipe(&ring);
 }
 
-/* Looks whether enough is known: every member that can be reached and each cell has answered, or
- * time is up. */
-void node_keys_look(struct node *node, struct node_task *task, bool is_over)
+static bool keys_are_unsaved(struct node *node)
 {
-    uint64_t *ids;
-    uint32_t count = keys_members(node, &ids), cells, missing = keys_missing(node, task);
-    const struct result_cell *others = node_census_cells(node, task, &cells);
-    bool is_open = !node_keys_are_saved(node) || node_census_is_open(node, task);
+    return !node_keys_are_saved(node);
+}
 
-    ensure(task->op.kind == OP_KEYS);
-    if (is_over && node_census_goes_on(node, task))
-        return;
-    for (uint32_t i = 0; i < count; i++)
-        is_open |= keys_ack(node, ids[i], task->keys.round) == KEY_SILENT &&
-                   node_peer_is_reachable(node, ids[i]);
-    if (is_open && !is_over)
-        return;
+static void keys_answered(struct node *node, struct node_task *task)
+{
+    uint32_t cells, missing = keys_missing(node, task);
+    const struct result_cell *others = node_census_cells(node, task, &cells);
+
     for (uint32_t i = 0; i < cells; i++)
         missing += others[i].missing + others[i].is_silent;
-    if (task->op.keys.step == KEY_LIST || task->keys.is_changed)
+    if (task->op.keys.step == KEY_LIST || KEYS(task)->is_changed)
         keys_finish(node, task, STATUS_OK);
     else if (missing > 0 && !task->op.keys.is_forced)
         keys_finish(node, task, STATUS_CONFLICT);
@@ -205,8 +201,17 @@ void node_keys_look(struct node *node, struct node_task *task, bool is_over)
         keys_step(node, task);
 }
 
+const struct broadcast_kind node_keys_broadcast = {
+    .ask = keys_ask_one, .finish = keys_answered, .waits = keys_are_unsaved};
+
 void node_keys_begin(struct node *node, struct node_task *task)
 {
+    node_keys_start(node, task, 0);
+}
+
+void node_keys_start(struct node *node, struct node_task *task, uint8_t from)
+{
+    BROADCAST(task)->scope.from = from;
     if (!place_find(node->place, node->self)) {
         if (task->kind == TASK_SPAN)
             node_task_end(node, task); /* we are silent */
@@ -214,7 +219,7 @@ void node_keys_begin(struct node *node, struct node_task *task)
             node_task_fail(node, task, STATUS_NOT_READY);
         return;
     }
-    task->keys.round = node->state.keys->round;
+    KEYS(task)->round = node->state.keys->round;
     if (task->op.keys.step == KEY_INSTALL)
         keys_step(node, task);
     else if (task->op.keys.step != KEY_LIST &&
@@ -239,18 +244,13 @@ void node_keys_answer(struct node *node)
         node_send_reply(node, keys->askers[i].peer, keys->askers[i].request, &reply);
     }
     keys->asker_count = 0;
-    for (uint32_t i = 0; i < node->tasks.capacity; i++) { /* our own part may be what was missing */
-        struct node_task *task = pool_at(&node->tasks, i);
-
-        if (task->id != 0 && task->op.kind == OP_KEYS)
-            node_keys_look(node, task, false);
-    }
+    node_broadcasts_check(node, &node_keys_broadcast);
 }
 
 void node_keys_asked(struct node *node, uint64_t peer, const struct frame *frame,
                      const struct message_keys *keys)
 {
-    struct node_task *task = node_task_find(node, frame->request);
+    struct node_task *task = node_broadcast_find(node, &node_keys_broadcast, frame->request);
     struct node_peer *known = node_peer(node, peer);
 
     if (!keys->is_reply) {
@@ -274,6 +274,6 @@ void node_keys_asked(struct node *node, uint64_t peer, const struct frame *frame
     known->key_stamp = keys->stamp;
     known->key_by = keys->by;
     node_keys_tell(node, peer, keys->stamp, keys->by);
-    if (task && task->op.kind == OP_KEYS)
-        node_keys_look(node, task, false);
+    if (task)
+        node_broadcast_member_replied(node, task);
 }

@@ -98,11 +98,11 @@ static uint32_t listeners_merge(struct result_channel *rows, uint32_t count)
 static uint32_t listeners_read(struct node *node, const struct node_task *task,
                                struct result_channel *rows)
 {
-    struct reader all = node_mesh_facts(node, task), in;
+    struct reader all = node_broadcast_replies(node, task), in;
     uint32_t count = 0;
     uint64_t peer;
 
-    while (node_mesh_next(&all, &peer, &in)) {
+    while (node_broadcast_next(&all, &peer, &in)) {
         while (reader_left(&in) > 0) {
             struct result_channel row = {.count = read_u32(&in)};
 
@@ -120,13 +120,13 @@ static uint32_t listeners_sum(struct node *node, const struct node_task *task,
                               struct result_channel *rows)
 {
     struct reader names = reader_over(effects_copy(node->fx, task->op.channels.names));
-    struct reader all = node_mesh_facts(node, task), in;
+    struct reader all = node_broadcast_replies(node, task), in;
     uint32_t count = 0;
     uint64_t peer;
 
     while (reader_left(&names) > 0)
         rows[count++] = (struct result_channel){.name = read_slice(&names, read_u32(&names))};
-    while (node_mesh_next(&all, &peer, &in))
+    while (node_broadcast_next(&all, &peer, &in))
         for (uint32_t i = 0; i < count; i++)
             rows[i].count += read_u32(&in);
     return count;
@@ -135,10 +135,10 @@ static uint32_t listeners_sum(struct node *node, const struct node_task *task,
 /* Whether some peer's list is so long that the next name might not have fitted. */
 static bool listeners_are_truncated(struct node *node, const struct node_task *task)
 {
-    struct reader all = node_mesh_facts(node, task), in;
+    struct reader all = node_broadcast_replies(node, task), in;
     uint64_t peer;
 
-    while (node_mesh_next(&all, &peer, &in))
+    while (node_broadcast_next(&all, &peer, &in))
         if (reader_left(&in) + 6 + CHANNEL_SIZE_MAX > MESH_FACTS_MAX)
             return true;
     return false;

@@ -9,18 +9,21 @@
  *
  * With cells, one contact in each other subtree of cells does the same for its subtree, as in a
  * listing (bulk/node_span.c), and replies with one merged report. The mesh snapshot is the
- * exception: it shows one cell.
- *
- * The task's object is what came: per peer id8 | size u32 | facts. It grows by doubling. */
+ * exception: it shows one cell. */
 #include "node_admin_impl.h"
-#include "history/node_history.h"
 
-#define MESH_WAIT_US INSTANT_S(1)   /* for the answers of others */
-#define MESH_TRY_US INSTANT_MS(400) /* then another contact of a silent subtree is asked too */
+#define MESH_WAIT_US INSTANT_S(1) /* for the answers of others */
 #define MESH_RETRIES_MAX 16u
-#define MESH_ROW 12u     /* bytes in front of the facts of a peer */
 #define MESH_TTLS 1u     /* in `count` of a question about sizes */
 #define MESH_POLICIES 2u /* there too: send the history policies first */
+
+struct task_mesh {
+    struct node_broadcast broadcast;
+    uint32_t silent; /* peers in other cells */
+    uint8_t gap;     /* enum mesh_gap */
+    uint8_t retries; /* after the replies of older contacts */
+};
+#define MESH(task) TASK_STATE(task, struct task_mesh)
 
 static bool mesh_reads_settings(const struct op *op)
 {
@@ -50,44 +53,6 @@ static struct slice mesh_own(struct node *node, const struct message_mesh *ask)
                                       : node_spaces_tell(node, ask->count > 0);
 }
 
-static void mesh_add(struct node_task *task, uint64_t peer, struct slice facts)
-{
-    size_t size = task->mesh.used + MESH_ROW + facts.size;
-    struct blob *grown;
-    struct writer out;
-
-    if (!task->object || size > task->object->size) {
-        grown = blob_new(2 * size);
-        if (!grown)
-            return; /* as if it had said nothing */
-        if (task->mesh.used > 0)
-            memcpy(grown->data, task->object->data, task->mesh.used);
-        blob_drop(&task->object);
-        task->object = grown;
-    }
-    out = writer_over(task->object->data + task->mesh.used, size - task->mesh.used);
-    write_u64(&out, peer);
-    write_u32(&out, (uint32_t)facts.size);
-    write_slice(&out, facts);
-    task->mesh.used = size;
-}
-
-struct reader node_mesh_facts(struct node *node, const struct node_task *task)
-{
-    struct slice all = slice_of(task->object ? task->object->data : NULL, task->mesh.used);
-
-    return reader_over(effects_copy(node->fx, all));
-}
-
-bool node_mesh_next(struct reader *all, uint64_t *peer, struct reader *facts)
-{
-    if (reader_left(all) < MESH_ROW)
-        return false;
-    *peer = read_u64(all);
-    *facts = reader_over(read_slice(all, read_u32(all)));
-    return true;
-}
-
 static struct message mesh_question(struct node *node, const struct node_task *task)
 {
     struct message ask = {.kind = MESSAGE_MESH, .mesh = {.about = (uint8_t)mesh_about(task)}};
@@ -101,85 +66,26 @@ static struct message mesh_question(struct node *node, const struct node_task *t
     return ask;
 }
 
-/* Asks a contact to answer for a subtree of cells, within three quarters of the remaining time. */
-static void mesh_ask_subtree(struct node *node, const struct node_task *task, unsigned bucket)
+static bool mesh_ask(struct node *node, struct node_task *task, uint64_t to, unsigned span,
+                     const struct message *question)
 {
-    struct frame head = {.priority = 1, .request = task->id};
-    struct message ask = mesh_question(node, task);
-    uint64_t contact = node_cell_contact(node, bucket);
+    struct message ask = question ? *question : mesh_question(node, task);
 
-    ask.mesh.span = (uint8_t)(bucket + 2);
-    ask.mesh.since = task->deadline > node->now ? (task->deadline - node->now) / 4 * 3 : 0;
-    if (contact)
-        (void)node_send(node, contact, &head, &ask);
+    ask.mesh.span = (uint8_t)span;
+    if (span != 0)
+        ask.mesh.since = node_broadcast_patience(node, task);
+    else if (mesh_reads_settings(&task->op))
+        node_table_brief(node, to, true); /* the peer responds with its newer settings */
+    return node_broadcast_send(node, task, to, &ask);
 }
 
-/* Asks the subtrees that have not answered, and sets the timer. */
-static void mesh_ask_cells(struct node *node, struct node_task *task, bool is_retry)
+/* A subtree that is missing counts as one peer, its contact. */
+static uint32_t mesh_silent(const struct node_task *task)
 {
-    for (unsigned bucket = 0; task->mesh.pending >> bucket != 0; bucket++) {
-        if (!(task->mesh.pending >> bucket & 1))
-            continue;
-        if (is_retry)
-            node_cell_contact_failed(node, bucket);
-        mesh_ask_subtree(node, task, bucket);
-    }
-    heap_set(&node->timers, &task->timer.in_timers,
-             task->mesh.pending ? instant_min(task->deadline, node->now + MESH_TRY_US)
-                                : task->deadline);
-}
+    const struct node_broadcast *all = BROADCAST(task);
 
-static void mesh_finish(struct node *node, struct node_task *task);
-
-void node_mesh_begin(struct node *node, struct node_task *task)
-{
-    struct frame head = {.priority = 1, .request = task->id};
-    struct message ask = mesh_question(node, task);
-    unsigned from = task->kind == TASK_SPAN ? task->span : 0, view = node_cell_view(node);
-
-    node_task_go(task, STEP_LIST);
-    blob_drop(&task->object);
-    task->mesh.bits = (uint8_t)(from > view ? from : view);
-    if (task->op.kind != OP_MESH)
-        task->mesh.pending = task->mesh.missing = (1u << task->mesh.bits) - (1u << from);
-    mesh_add(task, node->self, mesh_own(node, &ask.mesh));
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *member = swim_at(node->swim, i);
-        uint64_t id8 = id_prefix(&member->id);
-
-        if (id8 == node->self || id8_prefix(id8, node->self) < task->mesh.bits ||
-            !node_peer_is_reachable(node, id8))
-            continue;
-        if (mesh_reads_settings(&task->op))
-            node_table_brief(node, id8, true); /* the peer responds with its newer settings */
-        if (node_send(node, id8, &head, &ask))
-            task->mesh.open++;
-        else
-            task->mesh.silent++;
-    }
-    task->deadline = instant_min(task->deadline, node->now + MESH_WAIT_US);
-    mesh_ask_cells(node, task, false);
-    if (task->mesh.open == 0 && task->mesh.pending == 0)
-        mesh_finish(node, task);
-}
-
-static bool mesh_has_majority(struct node *node, const struct node_task *task)
-{
-    struct reader all = node_mesh_facts(node, task), facts;
-    uint32_t listed = 0, replied = 0;
-    uint64_t peer;
-
-    for (uint32_t i = 0; i < place_count(node->place); i++)
-        listed +=
-            place_at(node->place, i)->state != PLACE_OUT &&
-            id8_prefix(id_prefix(&place_at(node->place, i)->id), node->self) >= task->mesh.bits;
-    while (node_mesh_next(&all, &peer, &facts)) {
-        const struct place_record *record = place_find(node->place, peer);
-
-        replied +=
-            record && record->state != PLACE_OUT && id8_prefix(peer, node->self) >= task->mesh.bits;
-    }
-    return 2 * replied > listed;
+    return all->open + all->silent + MESH(task)->silent +
+           (uint32_t)__builtin_popcount(all->missing);
 }
 
 /* Replies to the peer of another cell that has asked for this peer's subtree. */
@@ -188,13 +94,13 @@ static void mesh_reply_total(struct node *node, const struct node_task *task)
     struct message reply = {.kind = MESSAGE_MESH,
                             .mesh = {.is_reply = 1,
                                      .about = (uint8_t)mesh_about(task),
-                                     .count = task->mesh.open + task->mesh.silent,
-                                     .span = (uint8_t)(task->span + 1),
-                                     .gap = task->mesh.gap}};
+                                     .count = mesh_silent(task),
+                                     .span = (uint8_t)(BROADCAST(task)->scope.from + 1),
+                                     .gap = MESH(task)->gap}};
 
     if (mesh_reads_settings(&task->op)) {
-        node_space_tell(node, task->origin, SLICE_NONE);
-        node_policies_linked(node, task->origin);
+        node_replicated_send_all(node, SUBSYSTEM_SPACES, task->origin);
+        node_replicated_send_all(node, SUBSYSTEM_POLICIES, task->origin);
     }
     reply.mesh.facts = task->op.kind == OP_CHANNELS ? node_listeners_total(node, task)
                                                     : node_spaces_total(node, task);
@@ -205,13 +111,13 @@ static void mesh_reply_client(struct node *node, const struct node_task *task)
 {
     /* Sizes can be estimated. An older cell must not make a read of the settings fail. */
     bool fails = task->op.kind == OP_CHANNELS
-                     ? task->mesh.gap != GAP_NONE
-                     : task->mesh.gap == GAP_SILENT && mesh_reads_settings(&task->op);
+                     ? MESH(task)->gap != GAP_NONE
+                     : MESH(task)->gap == GAP_SILENT && mesh_reads_settings(&task->op);
     struct node_outcome outcome = {.status = fails ? STATUS_UNREACHABLE : STATUS_OK};
     struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
 
-    result->silent_count = task->mesh.open + task->mesh.silent;
-    result->is_one_cell = task->op.kind == OP_MESH && task->mesh.bits > 0;
+    result->silent_count = mesh_silent(task);
+    result->is_one_cell = task->op.kind == OP_MESH && BROADCAST(task)->scope.near > 0;
     if (fails)
         result->lacks_cell = true;
     else if (task->op.kind == OP_MESH)
@@ -226,16 +132,15 @@ static void mesh_reply_client(struct node *node, const struct node_task *task)
 
 static void mesh_finish(struct node *node, struct node_task *task)
 {
-    bool lacks_majority = mesh_reads_settings(&task->op) && !mesh_has_majority(node, task);
+    bool lacks_majority =
+        mesh_reads_settings(&task->op) && !node_broadcast_has_majority(node, task);
 
     if (lacks_majority && task->kind != TASK_SPAN) {
         node_task_fail(node, task, STATUS_UNREACHABLE);
         return;
     }
-    for (unsigned bucket = 0; bucket < task->mesh.bits; bucket++)
-        task->mesh.silent += task->mesh.missing >> bucket & 1; /* at least its contact */
-    if (lacks_majority || task->mesh.pending != 0)
-        task->mesh.gap = GAP_SILENT;
+    if (lacks_majority || BROADCAST(task)->pending != 0)
+        MESH(task)->gap = GAP_SILENT;
     if (task->kind == TASK_SPAN)
         mesh_reply_total(node, task);
     else
@@ -243,12 +148,21 @@ static void mesh_finish(struct node *node, struct node_task *task)
     node_task_end(node, task);
 }
 
-void node_mesh_expired(struct node *node, struct node_task *task)
+static const struct broadcast_kind mesh_broadcast = {.ask = mesh_ask, .finish = mesh_finish};
+
+static void mesh_start(struct node *node, struct node_task *task, uint8_t from)
 {
-    if (node->now < task->deadline)
-        mesh_ask_cells(node, task, true);
-    else
-        mesh_finish(node, task);
+    struct message ask = mesh_question(node, task);
+    uint8_t bits = (uint8_t)(from > node_cell_view(node) ? from : node_cell_view(node));
+    struct broadcast_scope scope = {bits, from, task->op.kind == OP_MESH ? 0 : bits};
+
+    node_broadcast_keep(task, node->self, mesh_own(node, &ask.mesh));
+    node_broadcast_start(node, task, &mesh_broadcast, scope, MESH_WAIT_US, &ask);
+}
+
+void node_mesh_begin(struct node *node, struct node_task *task)
+{
+    mesh_start(node, task, 0);
 }
 
 /* Starts to collect the reports of this peer's subtree for a peer of another cell. */
@@ -265,54 +179,38 @@ static void mesh_forward(struct node *node, uint64_t peer, const struct frame *f
          (ask->about != MESH_CHANNELS || !node_listeners_op(ask->facts, &op))) ||
         !(task = node_task_for(node, TASK_SPAN, &op)))
         return; /* the asker tries another contact */
-    task->span = (uint8_t)(ask->span - 1);
     task->origin = peer;
     task->request = frame->request;
     task->deadline = node->now + instant_min(ask->since, MESH_WAIT_US);
-    node_mesh_begin(node, task);
-}
-
-/* Handles the reply of a contact in another subtree of cells. */
-static void mesh_subtree_replied(struct node *node, struct node_task *task, uint64_t peer,
-                                 const struct message_mesh *reply)
-{
-    unsigned bucket = id8_prefix(peer, node->self), gap = reply->span ? reply->gap : GAP_OLDER;
-
-    if (!(task->mesh.pending >> bucket & 1))
-        return;
-    if (reply->span == 0 && task->mesh.retries < MESH_RETRIES_MAX &&
-        node->now + MESH_TRY_US < task->deadline) {
-        task->mesh.retries++;
-        node_cell_contact_failed(node, bucket);
-        mesh_ask_subtree(node, task, bucket);
-        return;
-    }
-    task->mesh.pending &= ~(1u << bucket);
-    task->mesh.gap = (uint8_t)(gap > task->mesh.gap ? gap : task->mesh.gap);
-    if (reply->span == 0)
-        return;
-    task->mesh.missing &= ~(1u << bucket);
-    task->mesh.silent += reply->count;
-    mesh_add(task, peer, reply->facts);
+    mesh_start(node, task, (uint8_t)(ask->span - 1));
 }
 
 static void mesh_replied(struct node *node, struct node_task *task, uint64_t peer,
                          const struct message_mesh *reply)
 {
-    if (id8_prefix(peer, node->self) < task->mesh.bits) {
-        mesh_subtree_replied(node, task, peer, reply);
-    } else if (task->mesh.open > 0) {
-        mesh_add(task, peer, reply->facts);
-        task->mesh.open--;
+    uint8_t gap = reply->span ? reply->gap : GAP_OLDER;
+
+    if (id8_prefix(peer, node->self) >= BROADCAST(task)->scope.near) {
+        node_broadcast_keep(task, peer, reply->facts);
+        node_broadcast_member_replied(node, task);
+        return;
     }
-    if (task->mesh.open == 0 && task->mesh.pending == 0)
-        mesh_finish(node, task);
+    if (!node_broadcast_awaits(node, task, peer) ||
+        (reply->span == 0 && MESH(task)->retries++ < MESH_RETRIES_MAX &&
+         node_broadcast_retry(node, task, peer)))
+        return;
+    MESH(task)->gap = gap > MESH(task)->gap ? gap : MESH(task)->gap;
+    if (reply->span != 0) {
+        MESH(task)->silent += reply->count;
+        node_broadcast_keep(task, peer, reply->facts);
+    }
+    node_broadcast_subtree_replied(node, task, peer, reply->span != 0);
 }
 
 void node_mesh_message(struct node *node, uint64_t peer, const struct frame *frame,
                        const struct message_mesh *mesh)
 {
-    struct node_task *task = node_task_find(node, frame->request);
+    struct node_task *task = node_broadcast_find(node, &mesh_broadcast, frame->request);
     struct message reply = {.kind = MESSAGE_MESH, .mesh = {.is_reply = 1, .about = mesh->about}};
 
     if (mesh->about == MESH_KEYS) {
@@ -324,12 +222,10 @@ void node_mesh_message(struct node *node, uint64_t peer, const struct frame *fra
     } else if (!mesh->is_reply && mesh->about >= MESH_SIZES && mesh->about <= MESH_CHANNELS &&
                node->phase == NODE_OPEN && node->place) {
         if (mesh->about == MESH_SIZES && mesh->count & MESH_POLICIES)
-            node_policies_linked(node, peer);
+            node_replicated_send_all(node, SUBSYSTEM_POLICIES, peer);
         reply.mesh.facts = mesh_own(node, mesh);
         node_send_reply(node, peer, frame->request, &reply);
-    } else if (mesh->is_reply && task && (task->kind == TASK_CLIENT || task->kind == TASK_SPAN) &&
-               node_mesh_asks_all(node, &task->op) && mesh->about == mesh_about(task) &&
-               task->step == STEP_LIST) {
+    } else if (mesh->is_reply && task && mesh->about == mesh_about(task)) {
         mesh_replied(node, task, peer, mesh);
     }
 }

@@ -115,11 +115,11 @@ static int spaces_order(const void *a, const void *b)
 static uint32_t spaces_read(struct node *node, const struct node_task *task, bool of_other_cells,
                             struct result_space *rows, struct result *result)
 {
-    struct reader all = node_mesh_facts(node, task), in;
+    struct reader all = node_broadcast_replies(node, task), in;
     uint32_t count = 0;
     uint64_t peer;
 
-    while (node_mesh_next(&all, &peer, &in)) {
+    while (node_broadcast_next(&all, &peer, &in)) {
         struct result_space row = {0};
         unsigned flags = read_u8(&in);
 
@@ -200,8 +200,9 @@ static uint64_t spaces_extrapolate(const struct node_task *task)
 {
     uint64_t factor = 1;
 
-    for (unsigned bucket = 0; bucket < task->mesh.bits; bucket++)
-        factor += (uint64_t)(task->mesh.missing >> bucket & 1) << (task->mesh.bits - bucket - 1);
+    for (unsigned bucket = 0; bucket < BROADCAST(task)->scope.depth; bucket++)
+        factor += (uint64_t)(BROADCAST(task)->missing >> bucket & 1)
+                  << (BROADCAST(task)->scope.depth - bucket - 1);
     return factor;
 }
 

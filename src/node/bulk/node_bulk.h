@@ -188,4 +188,24 @@ void node_scan_begin(struct node *node, struct node_task *task);
 /* Replies with the page of a subtree of cells or with an error, and ends the task. */
 void node_span_done(struct node *node, struct node_task *task, const struct quorum_output *done);
 
+/* --- listings for other procedures */
+
+/* The state of a task that lists keys. A procedure that does so begins its own state with it. */
+struct task_listing {
+    uint64_t began;   /* an HLC timestamp */
+    uint64_t layout;  /* under which the peers were asked */
+    int64_t ahead_ms; /* the correction of this peer's clock at that time */
+    bool lacks_time;  /* the time is unknown, so the page includes expired values */
+    bool is_wide;     /* of several cells */
+    uint8_t span;     /* TASK_SPAN: the number of first bits that the keys share */
+    bool asks_all;    /* for a past time, this attempt asks all replicas */
+    bool asks_quorum; /* such an attempt has failed */
+    bool is_probe;    /* it only checks that the peers know this peer's settings of the namespace */
+};
+#define LISTING(task) TASK_STATE(task, struct task_listing)
+
+/* Asks for a page of a task's namespace. The task's `answered` handler receives it, and must first
+ * call node_list_repeats. */
+void node_list_page(struct node *node, struct node_task *task, struct op_list *list);
+
 #endif

@@ -169,4 +169,43 @@ bool node_restore_counter_rereads(struct node *node, struct node_task *child);
  * if the row must be written again now. Otherwise the task has ended, or will read again. */
 bool node_restore_counter_repeats(struct node *node, struct node_task *child);
 
+/* --- the states of tasks */
+
+/* An OP_RESTORE. */
+struct task_restore {
+    uint32_t used;       /* bytes of the body whose rows are begun */
+    uint32_t open, rows; /* in work, and durable */
+    uint32_t known;      /* of these: changed nothing */
+    uint32_t kept;       /* of those: differ from the archive */
+    enum status status;  /* why the first row that failed did; OK: none */
+    bool is_filling;     /* rows are being started */
+    bool is_at_elements; /* the second pass over the body has begun */
+    uint64_t rooted;     /* the hash of a collection whose root is in place */
+};
+#define RESTORE(task) TASK_STATE(task, struct task_restore)
+
+/* A TASK_ROW that restores a row. */
+struct task_restore_row {
+    bool is_read;         /* `object` supersedes what the owners hold */
+    bool is_known;        /* the restore leaves the row alone */
+    bool is_kept;         /* it does so although the archived row differs */
+    bool needs_root;      /* an element whose root must be checked first */
+    bool is_moving;       /* its namespace was changing partitions */
+    bool is_unfenced;     /* the archived fencing token was refused */
+    uint64_t read_stamp;  /* the HLC timestamp before its quorum read */
+    uint64_t kept_ms;     /* node_gc_kept_ms at its owners */
+    uint64_t field_stamp; /* of a map's row whose field must be checked first */
+    uint64_t first_stamp; /* the first read_stamp, once it checks its write */
+};
+#define RESTORE_ROW(task) TASK_STATE(task, struct task_restore_row)
+
+/* An OP_SCAN. */
+struct task_scan {
+    uint32_t used;    /* bytes of `object` in use */
+    uint32_t last;    /* partition that is read with this page */
+    bool asks_all;    /* for a past time, this attempt asks all replicas; */
+    bool asks_quorum; /* such an attempt has failed */
+};
+#define SCAN(task) TASK_STATE(task, struct task_scan)
+
 #endif

@@ -16,14 +16,14 @@ static enum status gather_keep(struct node_task *task, const struct quorum_outpu
 
     if (done->item_count == 0)
         return STATUS_OK;
-    if (task->scan.used == 0) { /* packed here a row is shorter: its hash stays behind */
+    if (SCAN(task)->used == 0) { /* packed here a row is shorter: its hash stays behind */
         blob_drop(&task->object);
         task->object = blob_new(SCAN_BYTES_MAX + done->object.size);
         if (!task->object)
             return STATUS_MEMORY;
     }
-    ensure(task->scan.used <= task->object->size);
-    out = writer_over(task->object->data + task->scan.used, task->object->size - task->scan.used);
+    ensure(SCAN(task)->used <= task->object->size);
+    out = writer_over(task->object->data + SCAN(task)->used, task->object->size - SCAN(task)->used);
     for (uint32_t i = 0; i < done->item_count; i++) {
         struct slice row_key = read_slice(&in, read_u16(&in));
         struct row row = {.object = read_slice(&in, read_u32(&in))};
@@ -35,7 +35,7 @@ static enum status gather_keep(struct node_task *task, const struct quorum_outpu
     }
     if (out.is_full)
         return STATUS_FULL;
-    task->scan.used += (uint32_t)out.size;
+    SCAN(task)->used += (uint32_t)out.size;
     return STATUS_OK;
 }
 
@@ -44,7 +44,7 @@ static struct result_item *gather_items(struct node *node, const struct node_tas
                                         uint32_t *count)
 {
     struct slice rows = effects_copy(
-        node->fx, slice_of(task->scan.used ? task->object->data : NULL, task->scan.used));
+        node->fx, slice_of(SCAN(task)->used ? task->object->data : NULL, SCAN(task)->used));
     struct reader in = reader_over(rows);
     struct result_item *items;
     struct row row;
@@ -80,7 +80,7 @@ void node_gather_end(struct node *node, struct node_task *task)
 void node_gather(struct node *node, struct node_task *task, const struct quorum_output *done)
 {
     enum status status = gather_keep(task, done);
-    uint32_t next = place_partition_next(node->place, task->scan.last);
+    uint32_t next = place_partition_next(node->place, SCAN(task)->last);
 
     ensure(task->op.kind == OP_SCAN && task->op.scan.is_onward);
     if (status == STATUS_FULL) {
@@ -91,7 +91,7 @@ void node_gather(struct node *node, struct node_task *task, const struct quorum_
         gather_tell(node, task, place_partition(node->place, bytes_load_u64(done->reach.data)),
                     done->reach);
     } else if (next == place_partition_count(node->place) ||
-               task->scan.used >= SCAN_BYTES_MAX / 2 || node->now - task->started >= GATHER_US ||
+               SCAN(task)->used >= SCAN_BYTES_MAX / 2 || node->now - task->started >= GATHER_US ||
                task->is_cancelled) {
         gather_tell(node, task, next, SLICE_NONE);
     } else {

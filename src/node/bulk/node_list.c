@@ -15,7 +15,7 @@ static bool list_covers(void *context, uint64_t id, const uint64_t *peers, unsig
     struct node *node = context;
     const struct node_task *task = node_task_find(node, id);
 
-    return task && task->list.layout == place_layout(node->place) &&
+    return task && LISTING(task)->layout == place_layout(node->place) &&
            node_list_covers(node, node_class(node, task->op.ns), task->op.consistency, peers,
                             count);
 }
@@ -70,18 +70,19 @@ static void list_ask_all(struct node *node, struct node_task *task,
     /* The partitions of a forgotten peer have fewer owners, so only list_covers can decide. */
     if (!has_gone)
         request->may_miss = (uint16_t)(size - quorum_required(task->op.consistency, size));
-    task->list.layout = place_layout(node->place);
+    LISTING(task)->layout = place_layout(node->place);
     request->covers = list_covers;
     if (request->peer_count - up_count > request->may_miss &&
         list_covers(node, task->id, up, up_count))
         request->may_miss = (uint16_t)(request->peer_count - up_count);
-    if (task->op.lock && task->list.is_set) { /* every member must know the new settings */
+    if (task->op.lock && LISTING(task)->is_probe) { /* every member must know the new settings */
         request->may_miss = (uint16_t)(request->peer_count - up_count);
         request->covers = NULL;
         request->is_probe = true;
     }
-    task->list.asks_all = task->op.at && !task->list.asks_quorum && up_count == request->peer_count;
-    if (!task->list.asks_all)
+    LISTING(task)->asks_all =
+        task->op.at && !LISTING(task)->asks_quorum && up_count == request->peer_count;
+    if (!LISTING(task)->asks_all)
         return;
     request->may_miss = 0; /* as in node_scan_past.c */
     request->covers = NULL;
@@ -100,32 +101,32 @@ static void list_awaits(struct node *node, struct node_task *task,
     if (!node_is_ordered(node, task->op.ns) || task->op.lock || task->op.at ||
         node->now - task->started >= TAKEN_US || node->now + TAKEN_US >= task->deadline)
         return;
-    if (task->list.began == 0)
-        task->list.began = node_stamp(node);
-    began_ms = crdt_stamp_ms(task->list.began);
+    if (LISTING(task)->began == 0)
+        LISTING(task)->began = node_stamp(node);
+    began_ms = crdt_stamp_ms(LISTING(task)->began);
     request->taken_from = crdt_stamp_of(began_ms > TAKEN_OLD_MS ? began_ms - TAKEN_OLD_MS : 1);
-    request->taken_to = task->list.began;
+    request->taken_to = LISTING(task)->began;
 }
 
 void node_list_begin(struct node *node, struct node_task *task)
 {
-    struct op_list first_key = {.limit = 1}; /* a change of settings checks whether there is one */
-    struct op_list files = {.prefix = slice_text(FILE_RESERVED), .limit = 2}; /* one may be CORS */
-    struct op_list *list = task->op.kind == OP_LIST ? &task->op.list
-                           : task->list.seeks_files ? &files
-                                                    : &first_key;
+    static const struct task_handlers handlers = {.answered = node_list_done};
 
-    if (node_space_is_moving(node, task->op.ns) &&
-        (task->op.kind == OP_LIST || !task->list.is_set)) {
-        node_task_fail(node, task, task->op.kind == OP_LIST ? STATUS_NOT_READY : STATUS_BUSY);
-        return;
-    }
-    if (task->op.lock || task->op.kind != OP_LIST)
+    task->handlers = &handlers;
+    if (node_space_is_moving(node, task->op.ns))
+        node_task_fail(node, task, STATUS_NOT_READY);
+    else
+        node_list_page(node, task, &task->op.list);
+}
+
+void node_list_page(struct node *node, struct node_task *task, struct op_list *list)
+{
+    if (task->op.lock)
         task->op.consistency = CONSISTENCY_QUORUM;
     if (task->op.session.size > 0 || list->with_unsettled)
         node_space_require_quorum(node, &task->op);
     node_space_complete(node, &task->op);
-    if (task->op.consistency != CONSISTENCY_ONE && !task->list.is_set &&
+    if (task->op.consistency != CONSISTENCY_ONE && !LISTING(task)->is_probe &&
         node_barrier_holds(node, task, 0, BARRIER_ALL))
         return;
     if (task->kind == TASK_CLIENT && list->cursor.stamp == 0)
@@ -145,17 +146,17 @@ void node_list_begin(struct node *node, struct node_task *task)
     enum status status;
 
     node_task_go(task, STEP_LIST);
-    task->list.ahead_ms = node->clocks.ahead_ms;
-    task->list.lacks_time = !task->op.at && !node_clock_is_known(node);
-    if (task->list.lacks_time)
+    LISTING(task)->ahead_ms = node->clocks.ahead_ms;
+    LISTING(task)->lacks_time = !task->op.at && !node_clock_is_known(node);
+    if (LISTING(task)->lacks_time)
         request.wall_ms = 1; /* before every expiry, so that no value is left out */
     list_awaits(node, task, &request);
-    task->list.is_wide = node_span_is_wide(node, task);
-    if (task->list.is_wide && task->op.at) {
+    LISTING(task)->is_wide = node_span_is_wide(node, task);
+    if (LISTING(task)->is_wide && task->op.at) {
         node_task_fail(node, task, STATUS_UNSUPPORTED);
         return;
     }
-    if (task->list.is_wide)
+    if (LISTING(task)->is_wide)
         node_span_begin(node, task, &request);
     else
         list_ask_all(node, task, &request);
@@ -219,8 +220,8 @@ static bool list_needs_time(const struct node *node, const struct node_task *tas
 bool node_list_repeats(struct node *node, struct node_task *task, const struct quorum_output *done)
 {
     enum status status = done->status;
-    int64_t corrected_ms = node->clocks.ahead_ms - task->list.ahead_ms;
-    bool is_in_doubt = !task->op.at && !task->list.lacks_time && !node->clocks.is_known;
+    int64_t corrected_ms = node->clocks.ahead_ms - LISTING(task)->ahead_ms;
+    bool is_in_doubt = !task->op.at && !LISTING(task)->lacks_time && !node->clocks.is_known;
 
     ensure(task->step == STEP_LIST);
     if (status == STATUS_OK &&
@@ -228,9 +229,10 @@ bool node_list_repeats(struct node *node, struct node_task *task, const struct q
         node_task_pause(node, task); /* a wrong clock may have decided which values have expired */
     else if (status == STATUS_LAYOUT || status == STATUS_CONFLICT)
         node_task_pause(node, task); /* tables are compared meanwhile, or a transaction ends */
-    else if (task->list.is_wide && status != STATUS_OK)
+    else if (LISTING(task)->is_wide && status != STATUS_OK)
         node_task_pause_for(node, task, AGAIN_US); /* with other contacts */
-    else if (status != STATUS_OK || !task->list.lacks_time || !list_needs_time(node, task, done))
+    else if (status != STATUS_OK || !LISTING(task)->lacks_time ||
+             !list_needs_time(node, task, done))
         return false;
     else if (node_clock_waits(node) || node_clock_is_known(node))
         node_task_pause(node, task);
@@ -246,7 +248,7 @@ void node_list_done(struct node *node, struct node_task *task, const struct quor
                                    .required = done->required,
                                    .total = done->total};
 
-    if (node_past_repeats(node, task, done->status, &task->list.asks_quorum) ||
+    if (node_past_repeats(node, task, done->status, &LISTING(task)->asks_quorum) ||
         node_list_repeats(node, task, done))
         return;
     if (task->kind == TASK_SPAN) {
@@ -296,7 +298,7 @@ void node_list_send(struct node *node, const struct quorum_output *ask)
         .kind = MESSAGE_LIST,
         .list = {.layout = place_layout(node->place),
                  .limit = ask->limit,
-                 .span = task && task->list.is_wide ? node_span_of(node, ask->to) : 0,
+                 .span = task && LISTING(task)->is_wide ? node_span_of(node, ask->to) : 0,
                  .consistency = task ? (uint8_t)task->op.consistency : 0,
                  .ns = ask->ns,
                  .prefix = ask->prefix,

@@ -129,9 +129,8 @@ static void holder_send(struct node *node, struct nslock_holder *holder)
                                          .saves = holder->is_saving}};
 
     holder_add_peer(holder, node->self);
-    for (uint32_t i = 0; i < swim_count(node->swim); i++)
-        if (node_peer_is_reachable(node, id_prefix(&swim_at(node->swim, i)->id)))
-            holder_add_peer(holder, id_prefix(&swim_at(node->swim, i)->id));
+    node_each_peer (node, TO_REACHABLE, id8)
+        holder_add_peer(holder, id8);
     for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++)
         if (peer->is_member && holder->mode >= NSLOCK_EXCLUSIVE)
             write_u64(&members, peer->id8);

@@ -597,7 +597,7 @@ static void lease_polled(struct node *node, uint64_t holder, const struct messag
     if (holder != node->self && poll->mode == NSLOCK_EXCLUSIVE &&
         slice_has_prefix(NSLOCK_NO_KEYS, poll->prefix)) {
         node_space_send(node, holder, poll->names);
-        node_policy_send(node, holder, poll->names);
+        node_replicated_send(node, SUBSYSTEM_POLICIES, holder, node_policy(node, poll->names));
     }
     map_close(&lease->requested);
     lease->holder = holder;
@@ -681,8 +681,13 @@ static void nslocks_space_changed(struct node *node, const struct space_record *
     if (!is_received || !node->state.nslocks || record->replicas_stamp != record->stamp)
         return;
     node_persist(node);
-    node_space_send(node, record->by == node->self ? 0 : record->by,
-                    slice_of(record->name, record->name_size));
+    if (record->by == node->self) {
+        struct message adopted = node_replicated_message(node, SUBSYSTEM_SPACES, record);
+
+        node_send_all(node, &adopted);
+        return;
+    }
+    node_space_send(node, record->by, slice_of(record->name, record->name_size));
 }
 
 const struct node_subsystem node_nslocks_subsystem = {.close = node_nslocks_close,

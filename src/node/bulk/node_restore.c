@@ -68,7 +68,7 @@ static bool restore_is_sound(struct node *node, struct node_task *task)
 static void restore_show_kept(struct node *node, const struct node_task *task,
                               struct result *result)
 {
-    uint32_t count = task->restore.kept < KEPT_NAMED_MAX ? task->restore.kept : KEPT_NAMED_MAX;
+    uint32_t count = RESTORE(task)->kept < KEPT_NAMED_MAX ? RESTORE(task)->kept : KEPT_NAMED_MAX;
     struct result_item *items = effects_alloc(node->fx, count * sizeof(*items) + 1);
 
     for (uint32_t i = 0; i < count; i++) {
@@ -78,7 +78,7 @@ static void restore_show_kept(struct node *node, const struct node_task *task,
         items[i] = (struct result_item){.ns = effects_copy(node->fx, row.ns),
                                         .key = effects_copy(node->fx, row.name)};
     }
-    result->restore.kept_count = task->restore.kept;
+    result->restore.kept_count = RESTORE(task)->kept;
     result->restore.items = items;
     result->restore.item_count = count;
 }
@@ -86,10 +86,10 @@ static void restore_show_kept(struct node *node, const struct node_task *task,
 /* Tells the client when nothing is in work and nothing will be. */
 static void restore_settle(struct node *node, struct node_task *task)
 {
-    struct node_outcome outcome = {.status = task->restore.status};
-    uint32_t rows = task->restore.rows, known = task->restore.known;
+    struct node_outcome outcome = {.status = RESTORE(task)->status};
+    uint32_t rows = RESTORE(task)->rows, known = RESTORE(task)->known;
 
-    if (task->restore.open > 0) /* restore_fill has started a row if any is left */
+    if (RESTORE(task)->open > 0) /* restore_fill has started a row if any is left */
         return;
     if (!task->is_cancelled) {
         struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
@@ -115,17 +115,18 @@ static uint32_t restore_room(const struct node *node)
  */
 static bool restore_next_row(struct node *node, struct node_task *task, struct row *row)
 {
-    for (;; task->restore.used += (uint32_t)row_size(row)) {
-        if (task->restore.used == task->op.restore.rows.size) {
-            if (task->restore.is_at_elements || task->restore.open > 0 || task->restore.used == 0)
+    for (;; RESTORE(task)->used += (uint32_t)row_size(row)) {
+        if (RESTORE(task)->used == task->op.restore.rows.size) {
+            if (RESTORE(task)->is_at_elements || RESTORE(task)->open > 0 ||
+                RESTORE(task)->used == 0)
                 return false;
-            task->restore.is_at_elements = true;
-            task->restore.used = 0;
+            RESTORE(task)->is_at_elements = true;
+            RESTORE(task)->used = 0;
         }
-        *row = node_restore_row_at(task, task->restore.used);
-        if ((node_row_collection(row->name) != 0) == task->restore.is_at_elements)
+        *row = node_restore_row_at(task, RESTORE(task)->used);
+        if ((node_row_collection(row->name) != 0) == RESTORE(task)->is_at_elements)
             return true;
-        if (task->restore.is_at_elements)
+        if (RESTORE(task)->is_at_elements)
             node_restore_note_root(node, task, row);
     }
 }
@@ -135,14 +136,14 @@ static void restore_fill(struct node *node, struct node_task *task)
 {
     struct row row;
 
-    ensure(task->op.kind == OP_RESTORE && !task->restore.is_filling);
-    task->restore.is_filling = true;
-    while (task->restore.status == STATUS_OK && task->restore.open < restore_room(node) &&
+    ensure(task->op.kind == OP_RESTORE && !RESTORE(task)->is_filling);
+    RESTORE(task)->is_filling = true;
+    while (RESTORE(task)->status == STATUS_OK && RESTORE(task)->open < restore_room(node) &&
            restore_next_row(node, task, &row)) {
         struct op op = {.kind = OP_RESTORE, .consistency = task->op.consistency};
         struct node_task *child;
 
-        if (task->restore.open > 0 && restore_has_pages(node, &row))
+        if (RESTORE(task)->open > 0 && restore_has_pages(node, &row))
             break; /* its chunks come before it, and must be durable first */
         op.restore.replace_id =
             node_restore_is_internal(row.ns, row.name) ? 0 : task->op.restore.replace_id;
@@ -151,19 +152,19 @@ static void restore_fill(struct node *node, struct node_task *task)
         op.key = node_restore_name(node, &row);
         child = node_replica_task(node, TASK_ROW, &op, row.object);
         if (!child) {
-            if (task->restore.open == 0) /* else those in work make room */
-                task->restore.status = STATUS_OVERLOAD;
+            if (RESTORE(task)->open == 0) /* else those in work make room */
+                RESTORE(task)->status = STATUS_OVERLOAD;
             break;
         }
-        child->row.needs_root = node_restore_needs_root(node, task, &row);
-        child->request = task->restore.used;
-        task->restore.used += (uint32_t)row_size(&row);
-        task->restore.open++;
+        RESTORE_ROW(child)->needs_root = node_restore_needs_root(node, task, &row);
+        child->request = RESTORE(task)->used;
+        RESTORE(task)->used += (uint32_t)row_size(&row);
+        RESTORE(task)->open++;
         child->origin = task->id;
         child->deadline = task->deadline;
         node_task_begin(node, child);
     }
-    task->restore.is_filling = false;
+    RESTORE(task)->is_filling = false;
 }
 
 /* Tells whether a row has no place in a namespace with one order: rounds would take what was not
@@ -223,7 +224,7 @@ void node_restore_begin(struct node *node, struct node_task *task)
 void node_restore_ended(struct node *node, struct node_task *child, enum status status)
 {
     struct node_task *task = node_task_find(node, child->origin);
-    bool is_known = child->row.is_known, is_kept = child->row.is_kept;
+    bool is_known = RESTORE_ROW(child)->is_known, is_kept = RESTORE_ROW(child)->is_kept;
     uint64_t offset = child->request;
 
     quorum_cancel(node->quorum, child->id);
@@ -234,16 +235,16 @@ void node_restore_ended(struct node *node, struct node_task *child, enum status 
     node_task_end(node, child);
     if (!task)
         return; /* told already: its time was up */
-    ensure(task->restore.open > 0);
-    task->restore.open--;
-    task->restore.rows += status == STATUS_OK;
-    task->restore.known += status == STATUS_OK && is_known;
-    if (is_kept && task->restore.kept < KEPT_NAMED_MAX)
-        bytes_store_u64(task->object->data + 8 * task->restore.kept, offset);
-    task->restore.kept += is_kept;
-    if (status != STATUS_OK && task->restore.status == STATUS_OK)
-        task->restore.status = status;
-    if (task->restore.is_filling)
+    ensure(RESTORE(task)->open > 0);
+    RESTORE(task)->open--;
+    RESTORE(task)->rows += status == STATUS_OK;
+    RESTORE(task)->known += status == STATUS_OK && is_known;
+    if (is_kept && RESTORE(task)->kept < KEPT_NAMED_MAX)
+        bytes_store_u64(task->object->data + 8 * RESTORE(task)->kept, offset);
+    RESTORE(task)->kept += is_kept;
+    if (status != STATUS_OK && RESTORE(task)->status == STATUS_OK)
+        RESTORE(task)->status = status;
+    if (RESTORE(task)->is_filling)
         return;
     restore_fill(node, task);
     restore_settle(node, task);

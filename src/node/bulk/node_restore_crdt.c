@@ -26,14 +26,14 @@ static unsigned row_types(struct node *node, struct slice object)
 
 void node_restore_note_root(struct node *node, struct node_task *task, const struct row *row)
 {
-    if (task->restore.kept == 0 && !store_name_is_element(row->name))
-        task->restore.rooted = root_hash(row->ns, row->name, row_types(node, row->object));
+    if (RESTORE(task)->kept == 0 && !store_name_is_element(row->name))
+        RESTORE(task)->rooted = root_hash(row->ns, row->name, row_types(node, row->object));
 }
 
 bool node_restore_needs_root(struct node *node, const struct node_task *task, const struct row *row)
 {
-    return task->restore.is_at_elements && row_types(node, row->object) != 0 &&
-           task->restore.rooted !=
+    return RESTORE(task)->is_at_elements && row_types(node, row->object) != 0 &&
+           RESTORE(task)->rooted !=
                root_hash(row->ns, row->name, 1u << node_row_collection(row->name));
 }
 
@@ -75,11 +75,11 @@ static void root_answered(struct node *node, struct node_task *request,
     } else if (types == 0) {
         root_send(node, child, OP_UPDATE);
     } else if (types & wanted || child->op.restore.replace_id) {
-        task->restore.rooted = root_hash(child->op.ns, child->op.key, wanted);
-        child->row.needs_root = false;
+        RESTORE(task)->rooted = root_hash(child->op.ns, child->op.key, wanted);
+        RESTORE_ROW(child)->needs_root = false;
         node_restore_row(node, child);
     } else {
-        child->row.is_known = child->row.is_kept = true;
+        RESTORE_ROW(child)->is_known = RESTORE_ROW(child)->is_kept = true;
         node_restore_ended(node, child, STATUS_OK);
     }
 }
@@ -137,13 +137,13 @@ static void field_checked(struct node *node, struct node_task *check,
     if (!child)
         return;
     if (outcome->status == STATUS_OK) {
-        child->row.field_stamp = 0;
+        RESTORE_ROW(child)->field_stamp = 0;
         node_restore_row(node, child);
     } else if (is_hidden) {
         field_remove_hiding(node, child);
     } else {
-        child->row.is_known = child->row.is_kept = outcome->status == STATUS_TYPE;
-        node_restore_ended(node, child, child->row.is_kept ? STATUS_OK : outcome->status);
+        RESTORE_ROW(child)->is_known = RESTORE_ROW(child)->is_kept = outcome->status == STATUS_TYPE;
+        node_restore_ended(node, child, RESTORE_ROW(child)->is_kept ? STATUS_OK : outcome->status);
     }
 }
 
@@ -156,7 +156,7 @@ void node_restore_check_field(struct node *node, struct node_task *child)
                     .key = child->op.key,
                     .kv.field_check =
                         child->op.restore.replace_id ? FIELD_NOT_HIDDEN : FIELD_NOT_HIDING,
-                    .kv.field_stamp = child->row.field_stamp};
+                    .kv.field_stamp = RESTORE_ROW(child)->field_stamp};
     struct node_task *check = node_own_task(node, &op, child->deadline);
 
     if (!check) {
@@ -232,9 +232,9 @@ bool node_restore_counter_rereads(struct node *node, struct node_task *child)
         return false;
     blob_drop(&child->object);
     child->object = blob_keep(archived);
-    if (child->row.first_stamp == 0)
-        child->row.first_stamp = child->row.read_stamp;
-    child->row.is_read = false;
+    if (RESTORE_ROW(child)->first_stamp == 0)
+        RESTORE_ROW(child)->first_stamp = RESTORE_ROW(child)->read_stamp;
+    RESTORE_ROW(child)->is_read = false;
     node_task_pause_for(node, child, 0);
     return true;
 }
@@ -242,7 +242,7 @@ bool node_restore_counter_rereads(struct node *node, struct node_task *child)
 /* Totals that clients have written since the restore began do not count. */
 bool node_restore_counter_repeats(struct node *node, struct node_task *child)
 {
-    if (counter_totals(&node->object_a, child->row.first_stamp) <=
+    if (counter_totals(&node->object_a, RESTORE_ROW(child)->first_stamp) <=
         counter_totals(&node->object_b, UINT64_MAX))
         node_restore_ended(node, child, STATUS_OK);
     else if (prng_chance(&node->prng, 1, 2)) /* or two rollbacks would collide again */

@@ -55,7 +55,8 @@ static enum status restore_read(struct node *node, struct node_task *child)
     request.until = slice_of(until, row_key.size + 1);
     request.limit = 1;
     request.bytes_max = SCAN_BYTES_MAX;
-    child->row.read_stamp = node_stamp(node); /* older than any write that the read misses */
+    RESTORE_ROW(child)->read_stamp =
+        node_stamp(node); /* older than any write that the read misses */
     node_task_go(child, STEP_READ);
     return quorum_scan(node->quorum, node->now, &request);
 }
@@ -69,8 +70,9 @@ static bool restore_is_ordered(const struct node *node, const struct node_task *
 
 static void restore_leave(struct node *node, struct node_task *child, bool is_different)
 {
-    child->row.is_known = true;
-    child->row.is_kept = is_different && !node_restore_is_internal(child->op.ns, child->op.key);
+    RESTORE_ROW(child)->is_known = true;
+    RESTORE_ROW(child)->is_kept =
+        is_different && !node_restore_is_internal(child->op.ns, child->op.key);
     node_restore_ended(node, child, STATUS_OK);
 }
 
@@ -132,7 +134,7 @@ static void restore_propose(struct node *node, struct node_task *child)
                      .kv.archived = {.revision = order.revision,
                                      .type = (enum value_type)value.kind,
                                      .replaces = child->op.restore.replace_id != 0},
-                     .kv.fence = child->row.is_unfenced ? (struct dot){0} : order.fence,
+                     .kv.fence = RESTORE_ROW(child)->is_unfenced ? (struct dot){0} : order.fence,
                      .kv.expires_ms = value.expires,
                      .kv.meta = value.meta,
                      .kv.body = value.body};
@@ -162,8 +164,8 @@ void node_restore_changed(struct node *node, struct node_task *change,
     node_task_end(node, change);
     if (!child)
         return;
-    if (outcome->status == STATUS_PRECONDITION && !child->row.is_unfenced) {
-        child->row.is_unfenced = true; /* the key has seen a later token, and keeps it */
+    if (outcome->status == STATUS_PRECONDITION && !RESTORE_ROW(child)->is_unfenced) {
+        RESTORE_ROW(child)->is_unfenced = true; /* the key has seen a later token, and keeps it */
         restore_propose(node, child);
     } else if (outcome->status == STATUS_OK && !outcome->is_created) {
         restore_leave(node, child, restore_answer_is(node, outcome, SAVED_KEPT));
@@ -216,23 +218,23 @@ static bool restore_awaits_move(struct node *node, struct node_task *child)
         node_task_pause_for(node, child, MOVE_PAUSE_US);
         return true;
     }
-    child->row.is_moving = true;
+    RESTORE_ROW(child)->is_moving = true;
     return false;
 }
 
 void node_restore_row(struct node *node, struct node_task *child)
 {
-    bool is_decided = child->row.is_carried || child->row.is_read;
+    bool is_decided = child->row.is_carried || RESTORE_ROW(child)->is_read;
     enum status status;
 
     ensure(child->kind == TASK_ROW && child->object);
     node_task_go(child, STEP_WRITE);
     heap_set(&node->timers, &child->timer.in_timers, child->deadline);
-    if (child->row.needs_root) {
+    if (RESTORE_ROW(child)->needs_root) {
         node_restore_check_root(node, child);
         return;
     }
-    if (is_decided && child->row.field_stamp != 0) {
+    if (is_decided && RESTORE_ROW(child)->field_stamp != 0) {
         node_restore_check_field(node, child);
         return;
     }
@@ -259,7 +261,7 @@ static void restore_decided(struct node *node, struct node_task *child,
         blob_drop(&child->object);
         child->object = made;
     }
-    child->row.is_read = true;
+    RESTORE_ROW(child)->is_read = true;
     node_task_number(node, child);
     node_restore_row(node, child);
 }
@@ -272,8 +274,8 @@ void node_restore_epoch(struct node *node, uint64_t request, const struct messag
         return;
     if (scanned->gc > child->gc)
         child->gc = scanned->gc;
-    if (scanned->kept_ms > child->row.kept_ms)
-        child->row.kept_ms = scanned->kept_ms;
+    if (scanned->kept_ms > RESTORE_ROW(child)->kept_ms)
+        RESTORE_ROW(child)->kept_ms = scanned->kept_ms;
 }
 
 /* A quorum read may miss a tombstone in two cases: garbage collection has dropped it at some owners
@@ -283,7 +285,7 @@ static uint64_t restore_epoch(const struct node *node, const struct node_task *c
     const struct space_record *space =
         node->spaces ? place_spaces_find(node->spaces, child->op.ns) : NULL;
 
-    if (child->gc == 0 && !child->row.is_moving)
+    if (child->gc == 0 && !RESTORE_ROW(child)->is_moving)
         return 0;
     return (space ? space->replicas_stamp : 0) + child->gc * UINT64_C(0x9e3779b97f4a7c15);
 }
@@ -313,8 +315,8 @@ static void restore_decide(struct node *node, struct node_task *child,
     struct restore_plan plan = {.archived = blob_slice(child->object),
                                 .replace = child->op.restore.replace_id,
                                 .epoch = restore_epoch(node, child),
-                                .kept_ms = child->row.kept_ms,
-                                .is_moving = child->row.is_moving};
+                                .kept_ms = RESTORE_ROW(child)->kept_ms,
+                                .is_moving = RESTORE_ROW(child)->is_moving};
     struct reader in = reader_over(done->object);
     struct crdt_object *present = &node->object_a, *saved = restore_archived(node, child);
     bool is_live = !crdt_object_is_dead(saved, node_wall_ms(node)), is_present_page;
@@ -336,13 +338,13 @@ static void restore_decide(struct node *node, struct node_task *child,
             restore_propose(node, child);
         return;
     }
-    if (child->row.first_stamp != 0 ? !node_restore_counter_repeats(node, child)
-                                    : node_restore_deletes_collection(node, child))
+    if (RESTORE_ROW(child)->first_stamp != 0 ? !node_restore_counter_repeats(node, child)
+                                             : node_restore_deletes_collection(node, child))
         return;
-    child->row.field_stamp = node_restore_field_stamp(node, child);
+    RESTORE_ROW(child)->field_stamp = node_restore_field_stamp(node, child);
     is_present_page = chunk_name_of_row(child->op.key) && crdt_object_live_count(present) > 0;
     if (node_space_is_lww(node, child->op.ns, child->op.key))
-        plan.stamp = child->row.read_stamp;
+        plan.stamp = RESTORE_ROW(child)->read_stamp;
     before = crdt_object_time(present);
     plan.has_history = node_history_is_on(node, child->op.ns) && !chunk_name_of_row(child->op.key);
     status = node_restore_is_internal(child->op.ns, child->op.key)
@@ -351,7 +353,7 @@ static void restore_decide(struct node *node, struct node_task *child,
     if (status == STATUS_OK && plan.step == RESTORE_WRITE && plan.has_history)
         status = node_history_date(node, child->op.ns, present, before);
     /* An interrupted restore may have left the row at too few owners. It is written again. */
-    child->row.is_known = plan.step == RESTORE_SAME || is_present_page;
+    RESTORE_ROW(child)->is_known = plan.step == RESTORE_SAME || is_present_page;
     if (status != STATUS_OK)
         node_restore_ended(node, child, status);
     else if (plan.step == RESTORE_WRITE ||

@@ -72,10 +72,10 @@ static bool scan_partition(struct node *node, struct node_task *task,
     (void)store_key_partition(node->founding.partition_bits, task->op.scan.partition, bounds);
     request->ns = task->op.ns;
     request->from = slice_of(bounds, 8);
-    task->scan.last = task->op.scan.is_onward && !task->op.scan.is_degraded_only
-                          ? node_gather_last(node, task->op.scan.partition)
-                          : task->op.scan.partition;
-    has_end = store_key_partition(node->founding.partition_bits, task->scan.last, last);
+    SCAN(task)->last = task->op.scan.is_onward && !task->op.scan.is_degraded_only
+                           ? node_gather_last(node, task->op.scan.partition)
+                           : task->op.scan.partition;
+    has_end = store_key_partition(node->founding.partition_bits, SCAN(task)->last, last);
     request->until = has_end ? slice_of(last + 8, 8) : SLICE_NONE;
     if (slice_compare(task->op.scan.after, request->from) >= 0)
         request->from = scan_behind(task->op.scan.after, bounds + 16);
@@ -153,11 +153,12 @@ static bool scan_awaits_barrier(struct node *node, struct node_task *task)
         return false;
     return task->op.key.size > 0
                ? node_barrier_holds(node, task, 0, BARRIER_ALL)
-               : node_barrier_holds(node, task, task->op.scan.partition, task->scan.last + 1);
+               : node_barrier_holds(node, task, task->op.scan.partition, SCAN(task)->last + 1);
 }
 
 void node_scan_begin(struct node *node, struct node_task *task)
 {
+    static const struct task_handlers handlers = {.answered = node_scan_done};
     bool is_collection = task->op.key.size > 0;
     struct quorum_owner owners[SET_MAX];
     struct quorum_request range = {0}, request;
@@ -187,11 +188,12 @@ void node_scan_begin(struct node *node, struct node_task *task)
         request.until = range.until;
         request.limit = limit == 0 || limit > SCAN_ROWS_MAX ? SCAN_ROWS_MAX : limit;
         request.bytes_max = SCAN_BYTES_MAX;
+        task->handlers = &handlers;
         node_task_go(task, STEP_SCAN);
         status =
             request.base_count ? quorum_scan(node->quorum, node->now, &request) : STATUS_NOT_READY;
     }
-    if (status != STATUS_OK && !node_past_repeats(node, task, status, &task->scan.asks_quorum))
+    if (status != STATUS_OK && !node_past_repeats(node, task, status, &SCAN(task)->asks_quorum))
         node_task_fail(node, task, status);
 }
 
@@ -261,7 +263,7 @@ static void scan_page_done(struct node *node, struct node_task *task,
                                .next = done->reach,
                                .partition = place_partition(node->place, task->hash_prefix),
                                .partition_count = place_partition_count(node->place),
-                               .has_all_replicas = task->scan.asks_all};
+                               .has_all_replicas = SCAN(task)->asks_all};
     struct node_outcome outcome = {.status = done->status,
                                    .acks = done->acks,
                                    .required = done->required,
@@ -295,7 +297,7 @@ void node_scan_done(struct node *node, struct node_task *task, const struct quor
     node_scan_note_silent(node, task, done);
     if (done->status == STATUS_LAYOUT)
         node_locate_forget(node, task->hash_prefix);
-    if (node_past_repeats(node, task, done->status, &task->scan.asks_quorum))
+    if (node_past_repeats(node, task, done->status, &SCAN(task)->asks_quorum))
         return;
     if (done->status == STATUS_OK && task->op.at != 0 && task->op.scan.rows == SCAN_ELEMENTS)
         rows.object = node_scan_withhold(node, task, done);

@@ -20,10 +20,10 @@ bool node_scan_is_doubt(struct slice object)
 
 void node_scan_widen(struct node *node, struct node_task *task, struct quorum_request *request)
 {
-    task->scan.asks_all = task->op.at != 0 && !task->scan.asks_quorum && !task->op.scan.is_backup;
+    SCAN(task)->asks_all = task->op.at != 0 && !SCAN(task)->asks_quorum && !task->op.scan.is_backup;
     for (uint8_t i = 0; i < request->owner_count; i++)
-        task->scan.asks_all &= request->owners[i].is_reachable;
-    if (!task->scan.asks_all)
+        SCAN(task)->asks_all &= request->owners[i].is_reachable;
+    if (!SCAN(task)->asks_all)
         return;
     request->consistency = CONSISTENCY_ALL;
     request->deadline = node->now + instant_min(ALL_US, (task->deadline - node->now) / 3 + 1);
@@ -33,7 +33,7 @@ bool node_past_repeats(struct node *node, struct node_task *task, enum status st
                        bool *asks_quorum)
 {
     bool is_scan = task->op.kind == OP_SCAN;
-    bool asked_all = is_scan ? task->scan.asks_all : task->list.asks_all;
+    bool asked_all = is_scan ? SCAN(task)->asks_all : LISTING(task)->asks_all;
 
     if (task->op.at == 0)
         return false;
@@ -71,7 +71,7 @@ static bool scan_is_final(struct node *node, const struct node_task *task, struc
         return true;
     /* A round that was prepared before this scan may complete a lock without seeing the floor. */
     return !crdt_order_is_locked(head) &&
-           (is_together || task->scan.asks_all ||
+           (is_together || SCAN(task)->asks_all ||
             (task->op.scan.is_backup &&
              crdt_order_promised(head) <= crdt_order_ballot(crdt_order_version(head))));
 }

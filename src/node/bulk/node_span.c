@@ -18,13 +18,13 @@ bool node_span_is_wide(const struct node *node, const struct node_task *task)
 {
     unsigned view = node_cell_depth(node);
 
-    return task->kind == TASK_SPAN ? task->span < view : view > 0;
+    return task->kind == TASK_SPAN ? LISTING(task)->span < view : view > 0;
 }
 
 /* Asks ourselves and one contact in each subtree of the span that is not our cell. */
 void node_span_begin(struct node *node, struct node_task *task, struct quorum_list_request *request)
 {
-    unsigned view = node_cell_depth(node), from = task->kind == TASK_SPAN ? task->span : 0;
+    unsigned view = node_cell_depth(node), from = task->kind == TASK_SPAN ? LISTING(task)->span : 0;
     uint64_t *peers = effects_alloc(node->fx, (view - from + 1) * sizeof(*peers));
     bool *reachable = effects_alloc(node->fx, view - from + 1);
     uint64_t left = task->deadline > node->now ? task->deadline - node->now : 0;
@@ -76,7 +76,7 @@ void node_span_asked(struct node *node, uint64_t peer, const struct frame *frame
                          &(struct node_page){.status = STATUS_OVERLOAD});
         return;
     }
-    task->span = (uint8_t)(list->span - 1);
+    LISTING(task)->span = (uint8_t)(list->span - 1);
     task->origin = peer;
     task->request = frame->request;
     node_task_timed(node, task, list->patience_ms);

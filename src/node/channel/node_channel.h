@@ -91,8 +91,6 @@ void node_notify_message(struct node *node, uint64_t id8, const struct message *
 
 /* A client says something (OP_PUBLISH). */
 void node_publish(struct node *node, const struct op *op, ticket asker);
-/* Ends the wait for the answers, or prolongs it once if a majority is still missing. */
-void node_publish_end(struct node *node, struct node_task *task);
 /* Another peer passes on what was said, or has told its listeners. */
 void node_publish_message(struct node *node, uint64_t peer, const struct frame *frame,
                           const struct message_publish *publish);

@@ -157,8 +157,8 @@ static struct slice notify_events(const struct op *op, uint8_t events[2])
 
 void node_notify_keep(struct node *node, struct node_task *task, struct slice events)
 {
-    blob_drop(&task->events);
-    if (events.size > 0 && !(task->events = blob_copy(events)))
+    blob_drop(&task->events.packed);
+    if (events.size > 0 && !(task->events.packed = blob_copy(events)))
         notify_send_lost(node, &task->op);
 }
 
@@ -172,16 +172,16 @@ void node_notify_applied(struct node *node, struct node_task *task, bool is_chan
     uint8_t buffer[2];
 
     if (task->coord.verdict != STATUS_OK)
-        blob_drop(&task->events);
+        blob_drop(&task->events.packed);
     else if (is_visible && !has_steps && node_notify_classes(node, op->ns))
         node_notify_keep(node, task, notify_events(op, buffer));
-    task->events_expired = 0;
+    task->events.expired = 0;
     if (expired != 0 && is_visible && node_notify_classes(node, op->ns) & NOTIFY_EXPIRED)
-        task->events_expired = expired;
-    if (task->events || task->events_expired != 0)
-        task->events_revision = task->coord.dot.stamp;
-    if (task->events_first == 0)
-        task->events_first = task->events_revision;
+        task->events.expired = expired;
+    if (task->events.packed || task->events.expired != 0)
+        task->events.revision = task->coord.dot.stamp;
+    if (task->events.first == 0)
+        task->events.first = task->events.revision;
 }
 
 /* Returns whether a successful eventual write has changed what clients see. */
@@ -212,15 +212,15 @@ static bool notify_is_eventual(const struct node_task *task)
  * applied by another proposer, which sends the events. */
 static bool notify_is_lost(const struct node_task *task, const struct node_outcome *outcome)
 {
-    bool has_events = task->events || task->events_expired != 0;
+    bool has_events = task->events.packed || task->events.expired != 0;
 
     if (outcome->status != STATUS_OK)
         return true;
     if (outcome->revision == 0)
         return has_events;
-    if (outcome->revision == task->events_revision)
+    if (outcome->revision == task->events.revision)
         return !has_events;
-    return outcome->revision >= task->events_first && outcome->revision < task->events_revision;
+    return outcome->revision >= task->events.first && outcome->revision < task->events.revision;
 }
 
 void node_notify_finished(struct node *node, struct node_task *task,
@@ -229,13 +229,13 @@ void node_notify_finished(struct node *node, struct node_task *task,
     bool is_ok = outcome->status == STATUS_OK;
     uint8_t buffer[2];
 
-    if (task->events_revision != 0) {
-        bool is_ours = is_ok && outcome->revision == task->events_revision;
+    if (task->events.revision != 0) {
+        bool is_ours = is_ok && outcome->revision == task->events.revision;
 
-        if (is_ours && task->events_expired != 0)
-            notify_send_expiry(node, &task->op, task->events_expired, EXPIRY_REPLACED);
-        if (is_ours && task->events)
-            notify_send(node, &task->op, blob_slice(task->events), outcome->revision,
+        if (is_ours && task->events.expired != 0)
+            notify_send_expiry(node, &task->op, task->events.expired, EXPIRY_REPLACED);
+        if (is_ours && task->events.packed)
+            notify_send(node, &task->op, blob_slice(task->events.packed), outcome->revision,
                         EXPIRY_CHOSEN);
         if (task->coord.is_sent && notify_is_lost(task, outcome))
             notify_send_lost(node, &task->op);
@@ -249,18 +249,18 @@ void node_notify_finished(struct node *node, struct node_task *task,
 
 void node_notify_expiring(struct node *node, struct node_task *round, uint64_t revision)
 {
-    round->events_revision =
+    round->events.revision =
         node_notify_classes(node, round->op.ns) & NOTIFY_EXPIRED ? revision : 0;
-    if (round->events_revision != 0)
+    if (round->events.revision != 0)
         notify_send_expiry(node, &round->op, revision, EXPIRY_PROPOSED);
 }
 
 void node_notify_round(struct node *node, struct node_task *round, enum key_event event)
 {
-    if (round->events_revision != 0)
+    if (round->events.revision != 0)
         notify_send(node, &round->op, slice_of(&(uint8_t){(uint8_t)event}, 1),
-                    round->events_revision, EXPIRY_CHOSEN);
-    round->events_revision = 0;
+                    round->events.revision, EXPIRY_CHOSEN);
+    round->events.revision = 0;
 }
 
 static void notify_asked(struct node *node, struct node_peer *peer,
@@ -283,14 +283,6 @@ static void notify_asked(struct node *node, struct node_peer *peer,
 
 /* --- requesting events */
 
-/* Returns the member at `index` if it is another peer and may be running, or else NULL. */
-static struct node_peer *notify_member(struct node *node, uint32_t index)
-{
-    uint64_t id8 = id_prefix(&swim_at(node->swim, index)->id);
-
-    return id8 != node->self && node_peer_is_reachable(node, id8) ? node_peer(node, id8) : NULL;
-}
-
 static void notify_ask_all(struct node *node)
 {
     const struct node_channels *channels = node->state.channels;
@@ -299,8 +291,8 @@ static void notify_ask_all(struct node *node)
                                          .wanted = blob_slice(channels->wanted),
                                          .classes = channels->classes}};
 
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        struct node_peer *peer = notify_member(node, i);
+    node_each_peer (node, TO_REACHABLE, id8) {
+        struct node_peer *peer = node_peer(node, id8);
 
         if (!peer)
             continue;
@@ -319,10 +311,10 @@ static void notify_confirm(struct node *node)
 
     if (channels->confirm_until == 0)
         return;
-    for (uint32_t i = 0; channels->wanted && i < swim_count(node->swim); i++) {
-        const struct node_peer *peer = notify_member(node, i);
+    node_each_peer (node, TO_REACHABLE, id8) {
+        const struct node_peer *peer = node_peer(node, id8);
 
-        if (peer && peer->notify.confirmed != channels->number &&
+        if (channels->wanted && peer && peer->notify.confirmed != channels->number &&
             node->now < channels->confirm_until)
             return;
     }

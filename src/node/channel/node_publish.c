@@ -24,11 +24,14 @@
 #define WAIT_LATE_US INSTANT_S(3)   /* in addition, if a majority is still missing */
 #define KIND_COUNT LISTEN_PATTERN   /* the one kind that no published message has */
 
-/* What is passed on, and what the answers are for. */
-struct said {
-    struct node_task *task;
-    struct message message;
+struct task_publish {
+    struct node_broadcast broadcast;
+    uint32_t heard, size;    /* subscribers; bytes of the message */
+    uint32_t acks, required; /* witnesses that have the message, and a majority */
+    bool is_count;           /* it only counts the subscribers */
+    bool is_late;            /* it waits only for the witnesses, and not for the count */
 };
+#define PUBLISH(task) TASK_STATE(task, struct task_publish)
 
 /* Delivers a message to the subscribers at this peer, or only counts them. Returns the answer. */
 static struct message_publish said_deliver(struct node *node, const struct message_publish *publish)
@@ -53,22 +56,19 @@ const uint64_t *node_script_flushes(const struct node *node)
     return &node->state.channels->script_flushes;
 }
 
-/* Adds the answer of a peer, which may be this one, to a task. */
+/* Adds the answer of a member, which may be this peer, to a task. */
 static void said_count(struct node *node, struct node_task *task, uint64_t id8,
                        const struct message_publish *answer)
 {
-    task->publish.heard += answer->heard;
-    if (answer->is_failed)
-        return;
-    if (id8 == node->self || id8_prefix(id8, node->self) >= node_cell_depth(node))
-        task->publish.acks += node_witness_counts(place_find(node->place, id8));
-    else if (task->publish.cells > 0)
-        task->publish.cells--;
+    PUBLISH(task)->heard += answer->heard;
+    if (!answer->is_failed)
+        PUBLISH(task)->acks += node_witness_counts(place_find(node->place, id8));
 }
 
 static bool said_is_confirmed(const struct node_task *task)
 {
-    return task->publish.acks >= task->publish.required && task->publish.cells == 0;
+    return PUBLISH(task)->is_count ||
+           (PUBLISH(task)->acks >= PUBLISH(task)->required && BROADCAST(task)->missing == 0);
 }
 
 /* Bytes to a peer that it has not answered; those of a link that ended never will be. */
@@ -94,72 +94,57 @@ static bool said_is_too_much(struct node *node)
     return false;
 }
 
-static void said_send(struct node *node, struct said *said, uint64_t to, unsigned span)
+static bool said_send(struct node *node, struct node_task *task, uint64_t to, unsigned span,
+                      const struct message *question)
 {
-    struct frame head = {.priority = 1, .request = said->task ? said->task->id : 0};
+    struct message message = *question;
     struct node_peer *peer = node_peer(node, to);
 
-    said->message.publish.span = (uint8_t)span;
-    if (!peer || !node_send(node, to, &head, &said->message))
-        return;
+    message.publish.span = (uint8_t)span;
+    if (span != 0)
+        message.publish.sequence = 0; /* each forwarder numbers it again */
+    if (!peer || !node_broadcast_send(node, task, to, &message))
+        return false;
     (void)said_ahead(peer);
-    peer->told += said->message.publish.channel.size + said->message.publish.body.size;
-    if (said->task)
-        said->task->publish.open++;
+    peer->told += message.publish.channel.size + message.publish.body.size;
+    return true;
 }
+
+/* Messages keep their order only on the same path. */
+static uint64_t said_forwarder(struct node *node, unsigned bucket)
+{
+    uint64_t *forwarder = &node->state.channels->forwarders[bucket];
+    const struct node_peer *last = node_peer(node, *forwarder);
+
+    return last && last->link ? *forwarder : (*forwarder = node_overlay_outside(node, bucket));
+}
+
+static void said_finish(struct node *node, struct node_task *task);
+static const struct broadcast_kind said_broadcast = {
+    .ask = said_send, .finish = said_finish, .contact = said_forwarder};
 
 /* Delivers a message here, and sends it to all peers whose ids share `bits` first bits with ours.
- */
-static void said_pass_on(struct node *node, struct said *said, unsigned bits)
+ * Without a task, it does not wait for their answers. */
+static void said_begin(struct node *node, struct node_task *task, struct message *message,
+                       uint8_t bits, uint64_t wait_us)
 {
-    unsigned depth = node_cell_depth(node), near = bits > depth ? bits : depth;
-    uint64_t *forwarders = node->state.channels->forwarders;
+    uint8_t depth = (uint8_t)node_cell_depth(node);
+    struct broadcast_scope scope = {bits > depth ? bits : depth, bits, depth};
     struct message_publish own;
 
-    if (said->message.publish.kind != KIND_COUNT)
-        node_witness_number(node, &said->message.publish);
-    own = said_deliver(node, &said->message.publish);
-    if (said->task)
-        said_count(node, said->task, node->self, &own);
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
-        uint64_t id8 = id_prefix(&view->id);
-
-        if (id8 == node->self || id8_prefix(id8, node->self) < near ||
-            !node_peer_is_reachable(node, id8))
-            continue;
-        said_send(node, said, id8, 0);
+    if (message->publish.kind != KIND_COUNT)
+        node_witness_number(node, &message->publish);
+    own = said_deliver(node, &message->publish);
+    if (task) {
+        task->op.kind = OP_PUBLISH;
+        task->op.is_brief = true;
+        task->deadline = INSTANT_NEVER;
+        PUBLISH(task)->size = own.size;
+        PUBLISH(task)->is_count = message->publish.kind == KIND_COUNT;
+        PUBLISH(task)->required = node_witnesses(node).majority;
+        said_count(node, task, node->self, &own);
     }
-    said->message.publish.sequence = 0; /* each forwarder numbers it again */
-    for (unsigned bucket = bits; bucket < depth; bucket++) {
-        const struct node_peer *last = node_peer(node, forwarders[bucket]);
-
-        if (!last || !last->link) /* messages keep their order only on the same path */
-            forwarders[bucket] = node_overlay_outside(node, bucket);
-        if (forwarders[bucket])
-            said_send(node, said, forwarders[bucket], bucket + 2);
-    }
-}
-
-/* Tells everybody, ourselves first, and waits for the answers. */
-static void said_begin(struct node *node, struct said *said, unsigned bits, uint64_t wait_us)
-{
-    const struct message_publish *publish = &said->message.publish;
-    struct node_task *task = said->task;
-
-    node_task_go(task, STEP_LIST);
-    task->op.kind = OP_PUBLISH;
-    task->op.is_brief = true;
-    task->publish.size = (uint32_t)(publish->channel.size + publish->body.size);
-    if (publish->kind != KIND_COUNT) {
-        task->publish.required = node_witnesses(node).majority;
-        task->publish.cells = node_cell_depth(node) > bits ? node_cell_depth(node) - bits : 0;
-    }
-    said_pass_on(node, said, bits);
-    task->deadline = node->now + wait_us;
-    heap_set(&node->timers, &task->timer.in_timers, task->deadline);
-    if (task->publish.open == 0)
-        node_publish_end(node, task);
+    node_broadcast_start(node, task, &said_broadcast, scope, wait_us, message);
 }
 
 static struct node_outcome said_failure(uint32_t acks, uint32_t required, bool is_sent)
@@ -177,10 +162,11 @@ void node_publish(struct node *node, const struct op *op, ticket asker)
                                      unknown = {.status = STATUS_DEADLINE,
                                                 .outcome = OUTCOME_UNKNOWN};
     struct node_witnesses witnesses = node_witnesses(node);
-    struct said said = {.message = {.kind = MESSAGE_PUBLISH,
-                                    .publish = {.kind = (uint8_t)op->publish.listen,
-                                                .channel = op->publish.channel,
-                                                .body = op->publish.message}}};
+    struct message message = {.kind = MESSAGE_PUBLISH,
+                              .publish = {.kind = (uint8_t)op->publish.listen,
+                                          .channel = op->publish.channel,
+                                          .body = op->publish.message}};
+    struct node_task *task;
 
     const uint8_t is_shard = op->publish.listen == LISTEN_SHARD;
     bool is_committed = op->publish.mode == PUBLISH_COMMITTED;
@@ -198,18 +184,18 @@ void node_publish(struct node *node, const struct op *op, ticket asker)
         return;
     }
     if (op->publish.mode == PUBLISH_COUNT) {
-        said.message.publish.kind = KIND_COUNT;
-        said.message.publish.body = effects_copy(node->fx, slice_of(&is_shard, 1));
+        message.publish.kind = KIND_COUNT;
+        message.publish.body = effects_copy(node->fx, slice_of(&is_shard, 1));
     }
-    said.task = is_admitted ? node_task_new(node, TASK_CLIENT) : NULL;
-    if (!said.task && is_committed) /* it cannot wait for the answers */
-        said_pass_on(node, &said, 0);
-    if (!said.task) {
+    task = is_admitted ? node_task_new(node, TASK_CLIENT) : NULL;
+    if (!task && is_committed) /* it cannot wait for the answers */
+        said_begin(node, NULL, &message, 0, 0);
+    if (!task) {
         (void)node_reply_client(node, op, asker, is_committed ? &unknown : &busy);
         return;
     }
-    said.task->ticket = asker;
-    said_begin(node, &said, 0, WAIT_US);
+    task->ticket = asker;
+    said_begin(node, task, &message, 0, WAIT_US);
 }
 
 /* To a peer that has passed on what somebody said. */
@@ -221,31 +207,30 @@ static void said_answer(struct node *node, uint64_t peer, uint64_t request,
                     &(struct message){.kind = MESSAGE_PUBLISH, .publish = answer});
 }
 
-void node_publish_end(struct node *node, struct node_task *task)
+static void said_finish(struct node *node, struct node_task *task)
 {
+    uint32_t open = BROADCAST(task)->open + (uint32_t)__builtin_popcount(BROADCAST(task)->pending);
     struct node_outcome outcome = {.status = STATUS_OK};
 
-    ensure(task->op.kind == OP_PUBLISH);
-    if (!said_is_confirmed(task) && task->publish.open > 0 && !task->publish.is_late) {
-        task->publish.is_late = true;
-        task->deadline = node->now + WAIT_LATE_US;
-        heap_set(&node->timers, &task->timer.in_timers, task->deadline);
+    if (!said_is_confirmed(task) && open > 0 && !PUBLISH(task)->is_late) {
+        PUBLISH(task)->is_late = true;
+        node_broadcast_extend(node, task, WAIT_LATE_US);
         return;
     }
     if (!said_is_confirmed(task))
-        outcome = said_failure(task->publish.acks, task->publish.required, true);
-    if (task->publish.cells > 0)
+        outcome = said_failure(PUBLISH(task)->acks, PUBLISH(task)->required, true);
+    if (!PUBLISH(task)->is_count && BROADCAST(task)->missing != 0)
         memset(node->state.channels->forwarders, 0, sizeof(node->state.channels->forwarders));
     if (task->kind == TASK_SPAN) {
         said_answer(node, task->origin, task->request,
-                    (struct message_publish){.size = task->publish.size,
-                                             .heard = task->publish.heard,
+                    (struct message_publish){.size = PUBLISH(task)->size,
+                                             .heard = PUBLISH(task)->heard,
                                              .is_failed = outcome.status != STATUS_OK});
     } else if (!task->is_cancelled) {
         struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
 
-        result->publish.receivers = task->publish.heard;
-        result->silent_count = task->publish.open;
+        result->publish.receivers = PUBLISH(task)->heard;
+        result->silent_count = open;
     }
     node_task_end(node, task);
 }
@@ -253,29 +238,29 @@ void node_publish_end(struct node *node, struct node_task *task)
 static void said_came(struct node *node, uint64_t peer, const struct frame *frame,
                       const struct message_publish *publish)
 {
-    struct said said = {.message = {.kind = MESSAGE_PUBLISH, .publish = *publish}};
+    struct message message = {.kind = MESSAGE_PUBLISH, .publish = *publish};
+    struct node_task *task;
 
     if (publish->kind == KIND_COUNT && publish->body.size != 1)
         return;
-    said.task = publish->span && node->phase == NODE_OPEN && node->place
-                    ? node_task_new(node, TASK_SPAN)
-                    : NULL;
-    if (!said.task) {
+    task = publish->span && node->phase == NODE_OPEN && node->place ? node_task_new(node, TASK_SPAN)
+                                                                    : NULL;
+    if (!task) {
         struct message_publish answer = said_deliver(node, publish);
 
         answer.is_failed |= publish->span != 0;
         said_answer(node, peer, frame->request, answer);
         return;
     }
-    said.task->origin = peer;
-    said.task->request = frame->request;
-    said_begin(node, &said, publish->span - 1u, WAIT_FAR_US);
+    task->origin = peer;
+    task->request = frame->request;
+    said_begin(node, task, &message, (uint8_t)(publish->span - 1), WAIT_FAR_US);
 }
 
 void node_publish_message(struct node *node, uint64_t peer, const struct frame *frame,
                           const struct message_publish *publish)
 {
-    struct node_task *task = publish->is_reply ? node_task_find(node, frame->request) : NULL;
+    struct node_task *task = node_broadcast_find(node, &said_broadcast, frame->request);
     struct node_peer *from = node_peer(node, peer);
 
     if (!publish->is_reply) {
@@ -284,10 +269,14 @@ void node_publish_message(struct node *node, uint64_t peer, const struct frame *
     }
     if (from)
         from->told -= publish->size < said_ahead(from) ? publish->size : from->told;
-    if (!task || (task->kind != TASK_CLIENT && task->kind != TASK_SPAN) ||
-        task->op.kind != OP_PUBLISH || task->publish.open == 0)
-        return;
-    said_count(node, task, peer, publish);
-    if (--task->publish.open == 0 || (task->publish.is_late && said_is_confirmed(task)))
-        node_publish_end(node, task);
+    if (task && id8_prefix(peer, node->self) >= BROADCAST(task)->scope.near) {
+        said_count(node, task, peer, publish);
+        node_broadcast_member_replied(node, task);
+    } else if (task && node_broadcast_awaits(node, task, peer)) {
+        PUBLISH(task)->heard += publish->heard;
+        node_broadcast_subtree_replied(node, task, peer, !publish->is_failed);
+    }
+    task = node_broadcast_find(node, &said_broadcast, frame->request);
+    if (task && PUBLISH(task)->is_late && said_is_confirmed(task))
+        said_finish(node, task);
 }

@@ -171,12 +171,7 @@ void node_witness_query(struct node *node)
 
     if (!node_listen_has_subscribers(node) || !node->place || node->phase != NODE_OPEN)
         return;
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        uint64_t id8 = id_prefix(&place_at(node->place, i)->id);
-
-        if (id8 != node->self && node_peer_is_reachable(node, id8))
-            (void)node_send_plain(node, id8, &query);
-    }
+    node_send_each(node, TO_PLACED, &query);
     witness_verify(node, node->now);
 }
 

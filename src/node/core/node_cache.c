@@ -129,7 +129,7 @@ static bool head_is_enough(struct node *node, const struct node_task *task)
         return crdt_object_decode(task->op.kv.body, theirs) == STATUS_OK &&
                crdt_object_succeeds(theirs, ours);
     digest = crdt_object_digest(ours);
-    return task->kind == TASK_GET && memcmp(&digest, &task->digest, sizeof(digest)) == 0;
+    return task->kind == TASK_GET && memcmp(&digest, &task->replica.digest, sizeof(digest)) == 0;
 }
 
 enum status node_head_row(struct node *node, struct node_task *task, struct slice row_key,

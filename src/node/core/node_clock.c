@@ -352,12 +352,6 @@ static bool clock_is_disputed(struct node *node)
     return false;
 }
 
-bool node_clock_is_suspect(struct node *node)
-{
-    return node->clocks.kept_ms != 0 || clock_is_disputed(node) ||
-           crdt_stamp_ms(node->clock.last) > node->wall_ms + SET_BACK_MS;
-}
-
 bool node_clock_may_misjudge(struct node *node, const struct crdt_object *object,
                              enum consistency consistency)
 {
@@ -379,12 +373,6 @@ static bool clock_peer_has_answered(struct node *node, uint64_t id8)
     const struct node_peer *peer = node_peer(node, id8);
 
     return peer && peer->heard_at > 0 && node_peer_is_reachable(node, id8);
-}
-
-bool node_clock_may_misorder(struct node *node)
-{
-    return node->place && !node_clock_is_known(node) &&
-           !node_has_majority(node, clock_peer_has_answered);
 }
 
 void node_clock_reached(struct node *node)
@@ -431,13 +419,79 @@ bool node_clock_holds(struct node *node, struct node_task *task)
     return true;
 }
 
-bool node_clock_require(struct node *node, struct node_task *task)
+/* --- what each kind of operation needs */
+
+/* A change that wins by its timestamp would later undo the changes of a majority, if this clock is
+ * ahead and no majority receives the change. */
+static bool clock_may_misorder(struct node *node)
 {
-    if (node_clock_is_known(node))
-        return true;
-    if (!node_clock_holds(node, task))
-        node_task_fail(node, task, STATUS_UNREACHABLE);
-    return false;
+    return node->place && !node_clock_is_known(node) &&
+           !node_has_majority(node, clock_peer_has_answered);
+}
+
+/* Returns whether there is evidence against an unconfirmed clock: it was wrong before the restart,
+ * another peer contradicts it, or it has gone back. */
+static bool clock_is_suspect(struct node *node)
+{
+    return node->clocks.kept_ms != 0 || clock_is_disputed(node) ||
+           crdt_stamp_ms(node->clock.last) > node->wall_ms + SET_BACK_MS;
+}
+
+/* A wrong clock would make the value expire at once or give its version a wrong time, and the write
+ * may be applied even if it fails. A write without history that needs no other peer goes ahead,
+ * unless there is evidence against the clock. */
+static bool clock_may_misdate(struct node *node, const struct op *op)
+{
+    bool is_dated = node->history.on_count > 0 && node_history_is_set(node, op->ns) &&
+                    node_op_is_write(op) && !node_op_is_direct(op);
+    bool expires = op->kv.ttl_ms > 0 && /* a chunk has the longest time to live */
+                   (op->kv.ttl_ms != CRDT_EXPIRES_MAX || op->kv.expires_ms > 0);
+
+    return (is_dated || expires) && !node_clock_is_known(node) &&
+           (is_dated || clock_is_suspect(node) || !node_space_needs_one(node, op));
+}
+
+static bool clock_is_unfit(struct node *node, const struct op *op)
+{
+    switch (op->kind) {
+    case OP_SPACE_PUT:
+    case OP_SPACE_DELETE:
+        return clock_may_misorder(node);
+    case OP_SERVICE:
+        return op->service.step == SERVICE_ROUTE && clock_may_misorder(node);
+    case OP_TOKENS:
+        return op->tokens.ttl_ms > 0 && !node_clock_is_known(node);
+    case OP_SNAPSHOT: /* this clock may be ahead, and the replicas would follow it */
+        return op->snapshot.step == SNAPSHOT_OPEN && !node_clock_is_known(node);
+    case OP_INVITE:
+    case OP_ROLLBACK:
+    case OP_SQL:
+        return !node_clock_is_known(node);
+    case OP_PUT:
+    case OP_DELETE:
+    case OP_UPDATE: /* in a transaction, all replicas judge expiry by this peer's time */
+        return op_is_update(op, UPDATE_TXN) && op->kv.is_multi_row ? !node_clock_is_known(node)
+                                                                   : clock_may_misdate(node, op);
+    default: /* a read of the past could raise floors into the future */
+        return op->at > node->history.floor && !node_past_is_backup(op) &&
+               !node_clock_is_known(node);
+    }
+}
+
+enum status node_clock_check(struct node *node, const struct op *op)
+{
+    if (node->clocks.is_known || !clock_is_unfit(node, op))
+        return STATUS_OK;
+    return op->kind == OP_SNAPSHOT ? STATUS_FUTURE : STATUS_UNREACHABLE;
+}
+
+bool node_clock_admits(struct node *node, struct node_task *task)
+{
+    enum status status = node_clock_check(node, &task->op);
+
+    if (status != STATUS_OK && !node_clock_holds(node, task))
+        node_task_fail(node, task, status);
+    return status == STATUS_OK;
 }
 
 /* Reports what a wrong clock has left behind, even if all clocks agree by now. */

@@ -98,3 +98,18 @@ uint64_t node_wall_ms(const struct node *node)
 {
     return node->wall_ms;
 }
+
+const struct seal_keyring *node_keyring(const struct node *node)
+{
+    return &node->keyring;
+}
+
+const struct catalog *node_catalog(const struct node *node)
+{
+    return node->catalog;
+}
+
+const struct tokens *node_tokens(const struct node *node)
+{
+    return node->tokens;
+}

@@ -5,7 +5,10 @@
 #ifndef GOSSAMER_NODE_CORE_H
 #define GOSSAMER_NODE_CORE_H
 
+#include "node_broadcast.h"
+#include "node_replicated.h"
 #include "node_state.h"
+#include "node_walk.h"
 #include "node_value.h"
 
 /* --- node_atomic.c */
@@ -91,23 +94,20 @@ bool node_clock_is_known(struct node *node);
 void node_clock_doubt(struct node *node);
 /* Another peer can be asked now. */
 void node_clock_reached(struct node *node);
-/* Returns whether there is evidence against an unconfirmed clock: it was wrong before the restart,
- * another peer contradicts it, or it has gone back. */
-bool node_clock_is_suspect(struct node *node);
 /* Returns whether the time is unknown and a value of the object expires, so that a request must be
  * refused. CONSISTENCY_ONE allows stale values, so it only counts values that appear expired. */
 bool node_clock_may_misjudge(struct node *node, const struct crdt_object *object,
                              enum consistency consistency);
-/* Returns whether a change that wins by its timestamp must be refused. If this clock is ahead and
- * no majority receives the change, it would later undo the changes that a majority makes. */
-bool node_clock_may_misorder(struct node *node);
+/* Decides whether this peer's clock can be trusted for an operation. Returns OK or the refusal.
+ * node_clock_admits lets a task wait for the time first; false: the task was paused or has failed.
+ */
+enum status node_clock_check(struct node *node, const struct op *op);
+bool node_clock_admits(struct node *node, struct node_task *task);
 /* Returns whether requests must wait for the clocks of other peers, and asks for them if so. */
 bool node_clock_waits(struct node *node);
 /* Does the same, and pauses the task if it must wait. It also returns true after it has failed a
  * task that needs a quorum while the time is unknown and the clocks differ. */
 bool node_clock_holds(struct node *node, struct node_task *task);
-/* Returns whether the time is known. If it is not, the task has been paused or failed. */
-bool node_clock_require(struct node *node, struct node_task *task);
 /* Records that the HLC has fallen from the timestamp `from`, so that timestamps can repeat. */
 void node_rewind_note(struct node *node, uint64_t from);
 /* The clock that is farthest from that of most, for people. */
@@ -276,6 +276,8 @@ struct hash16 node_idempotency_hash(const struct node *node, struct slice ns, st
                                     struct slice text);
 /* Returns the hash for one row of a request for several, whose own hash is `request`. */
 struct hash16 node_idempotency_row_hash(struct node *node, struct slice request, struct slice name);
+/* Returns whether a read belongs to a backup. */
+bool node_past_is_backup(const struct op *op);
 /* Returns whether it is a delete that leaves no history. */
 bool node_op_is_purge(const struct op *op);
 /* Tells whether an operation writes: it has an outcome, and may have an idempotency key. */
@@ -349,10 +351,6 @@ void node_peer_note_load(struct node *node, uint64_t id8, uint32_t load);
 bool node_peer_is_draining(struct node *node, uint64_t id8);
 /* Tells whether this peer and those that count are more than half of the placement list. */
 bool node_has_majority(struct node *node, bool (*counts)(struct node *node, uint64_t id8));
-/* Tells whether each other peer of the placement list has said yes to the question with this
- * number; else asks those that have not. */
-bool node_all_said(struct node *node, enum node_said what, uint64_t number,
-                   const struct message *ask, instant *ask_at);
 /* Tells whether nothing may pass between us and a peer: by a test, or since it was expelled. */
 bool node_is_blocked(const struct node *node, uint64_t id8);
 /* Returns whether a peer runs this release, rather than an older one. */
@@ -432,11 +430,6 @@ uint64_t node_history_limit(const struct node *node, struct slice ns);
 /* Returns whether a value that expired at `gone_ms` has been counted towards that limit. */
 bool node_history_has_counted(const struct node *node, struct slice ns, uint32_t partition,
                               uint64_t gone_ms);
-/* Sends a history policy to a peer. node_policy_send does so for a namespace, if it has one. */
-void node_policy_tell(struct node *node, uint64_t peer, const struct history_policy *policy,
-                      enum history_step step);
-void node_policy_send(struct node *node, uint64_t peer, struct slice ns);
-struct slice node_policy_encode(struct node *node, const struct history_policy *policy);
 /* Returns the time from which versions can be read, or UINT64_MAX. An empty `ns` stands for the
  * backups. */
 uint64_t node_history_since(const struct node *node, struct slice ns);
@@ -491,13 +484,6 @@ bool node_reads_are_few(const struct node *node);
 /* The rows of a partition, a page of them; `bounds` is room for where it begins and ends. */
 struct store_range node_partition_rows(const struct node *node, uint32_t partition,
                                        uint8_t bounds[16]);
-/* Asks for a page of a partition that is being counted: from `cursor` on, NULL: from its beginning.
- * NULL: no room for a read. */
-struct node_read *node_read_counted(struct node *node, node_read_loaded *loaded, uint32_t partition,
-                                    const struct blob *cursor);
-/* Returns how long such a count leaves the disk to clients after a read that began at `began`. The
- * size of the page limits the pause, because a small page spends its time in queues. */
-uint64_t node_count_pause(const struct node *node, instant began, const struct event *page);
 /* How the row keys of the cluster begin. */
 struct prefix_cut node_cut(const struct node *node);
 /* Goes on with a read. */
@@ -508,8 +494,9 @@ void node_read_end(struct node *node, struct node_read *read);
 bool node_row_wait(struct node *node, struct node_task *task, struct slice row_key);
 /* The read of this row that tasks wait for, or NULL: a newcomer must queue behind them. */
 struct node_read *node_row_read(const struct node *node, struct slice row_key);
-/* The smallest key behind `key`. */
+/* Return the smallest key after `key`. That of node_key_after lasts until the end of the step. */
 struct blob *node_key_behind(struct slice key);
+struct slice node_key_after(struct node *node, struct slice key);
 
 /* --- node_relay.c */
 
@@ -622,13 +609,11 @@ void node_space_resolve(const struct node *node, const struct op *op, struct crd
 uint64_t node_lists_common(const struct node *node);
 /* What pings say of all lists together. */
 void node_lists_digest(struct node *node);
-/* Settings came from another peer. */
-void node_space_received(struct node *node, struct slice bytes);
 /* Tells whether a change gives a namespace another class, or makes it strong or not strong any
  * more. Both stay what they are unless they are named, or it is deleted. */
 bool node_space_moves(const struct node *node, struct slice name,
                       const struct space_settings *settings, bool is_deleted);
-/* Sends the settings of a namespace to a peer, if it has any. 0 stands for all peers. */
+/* Sends the settings of a namespace to a peer, if it has any. */
 void node_space_send(struct node *node, uint64_t peer, struct slice name);
 /* Returns a message with new settings, which this peer adopts only when another sends them back. */
 struct message node_space_proposal(struct node *node, struct slice name,
@@ -636,10 +621,6 @@ struct message node_space_proposal(struct node *node, struct slice name,
 /* Writes the settings of a name anew: here, to the disk, and to everybody. OK; FULL. */
 enum status node_space_write(struct node *node, struct slice name,
                              const struct space_settings *settings, bool is_deleted);
-/* Sends the records of ours that the brief list lacks or has older. */
-void node_space_tell(struct node *node, uint64_t peer, struct slice brief);
-/* Requests the settings that this peer has missed. They arrive before any reply on the new link. */
-void node_space_linked(struct node *node, struct node_link *link);
 
 /* --- node_store.c */
 
@@ -756,15 +737,6 @@ bool node_coord_reads_first(const struct node_task *task);
 /* Makes a task work for other work of this peer: `done` receives its outcome, and finds `parent`
  * and `part` in the task. */
 void node_task_child(struct node_task *child, node_task_done *done, uint64_t parent, uint32_t part);
-
-/* --- node_token.c */
-
-/* A token as it travels. */
-struct message node_token_message(const struct token *token);
-/* Fills in the row of `sys` that keeps a token. */
-void node_token_persist(struct node *node, struct store_row *row, const struct token *token);
-/* An id, its lowest bit replaced by whether the token is revoked. */
-uint64_t node_token_word(const struct token *token);
 
 /* --- node_trail.c */
 

@@ -123,10 +123,6 @@ bool node_send_frame(struct node *node, struct node_link *link, struct slice pla
 bool node_send_large(struct node *node, struct node_link *link, const struct frame *head,
                      const struct message *message);
 
-/* node_space.c */
-struct slice node_space_brief(struct node *node);
-uint64_t node_keys_digest(const struct node *node);
-
 /* node_store.c */
 /* node_full_try writes a row of ours once more, the way a client's value would be. */
 void node_full_try(struct node *node, const struct store_row *row);
@@ -134,9 +130,6 @@ void node_full_try(struct node *node, const struct store_row *row);
 /* node_tasks.c */
 bool node_task_merges(const struct node_task *task);
 
-/* node_token.c */
-uint32_t node_tokens_persist(struct node *node, struct store_row *rows);
-struct slice node_tokens_brief(struct node *node);
 /* node_peer.c */
 void node_peers_show(struct node *node, struct result_cluster *status);
 

@@ -64,7 +64,6 @@ struct history_policy {
     uint64_t unmarked;               /* this peer's bytes since its last mark */
     uint64_t unmarked_until;         /* when the latest of them were replaced */
     bool has_new_mark, has_new_read; /* the next tick publishes them */
-    uint64_t saved_by;               /* the ticket of the write that stores it; 0: it is durable */
     instant changed_at, asked_at;
     uint64_t acks[LIST_PEERS_MAX]; /* the peers that have stored `stopped` and `confirmed` */
     uint32_t ack_count;
@@ -130,7 +129,5 @@ struct past {
     bool has_misdated;    /* see result_scan */
     bool is_truncated;
 };
-#define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 80u + 16u * HISTORY_MARKS_MAX)
-#define MARK_ONE_ROW (1ull << 63) /* in the encoded bytes of a mark */
 
 #endif

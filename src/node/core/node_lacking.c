@@ -149,7 +149,7 @@ static void available_report(struct node *node, uint64_t id8)
     struct message report = {.kind = MESSAGE_MESH, .mesh = {.about = MESH_LACKING}};
     uint8_t partitions[PARTITION_MAP_SIZE];
 
-    if (id8 == node->self || !node_peer_is_reachable(node, id8))
+    if (!node_peer_is_reachable(node, id8))
         return;
     report.mesh.count = node_available_misses(node, node->self);
     if (available_own_digest(node) != 0)
@@ -193,8 +193,8 @@ void node_available_tick(struct node *node)
         return;
     state->reported = digest;
     state->reported_at = node->now;
-    for (uint32_t i = 0; i < swim_count(node->swim); i++)
-        available_report(node, id_prefix(&swim_at(node->swim, i)->id));
+    node_each_peer (node, TO_REACHABLE, id8)
+        available_report(node, id8);
 }
 
 void node_available_recovers(struct node *node)

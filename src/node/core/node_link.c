@@ -394,5 +394,4 @@ static void net_close(struct node *node)
 const struct node_subsystem node_net_subsystem = {.state_size = sizeof(struct node_net),
                                                   .open = net_open,
                                                   .close = net_close,
-                                                  .show = node_peers_show,
-                                                  .linked = node_space_linked};
+                                                  .show = node_peers_show};

@@ -210,3 +210,8 @@ uint8_t node_row_collection(struct slice name)
 
     return type == CRDT_SET || type == CRDT_MAP ? type : 0;
 }
+
+bool node_past_is_backup(const struct op *op)
+{
+    return op->kind == OP_SCAN ? op->scan.is_backup : op->kind == OP_GET && op->kv.is_backup;
+}

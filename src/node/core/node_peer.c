@@ -4,7 +4,6 @@
 #include "field.h"
 
 #define TOO_OLD_US INSTANT_S(45) /* longer than the time between two attempts to join */
-#define ASK_US INSTANT_S(1)      /* between two questions to the same peers */
 
 static struct node_peer *peer_find(struct node *node, uint64_t id8)
 {
@@ -145,29 +144,6 @@ bool node_owner_is_up(struct node *node, const struct place_record *record)
 
     return place_is_in_base(record->state) &&
            (id8 == node->self || node_peer_is_reachable(node, id8));
-}
-
-bool node_all_said(struct node *node, enum node_said what, uint64_t number,
-                   const struct message *ask, instant *ask_at)
-{
-    bool are_all = true, is_asking = node->now >= *ask_at;
-
-    ensure(number != 0);
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-        uint64_t id8 = id_prefix(&record->id);
-        const struct node_peer *peer = id8 == node->self ? NULL : node_peer(node, id8);
-
-        if (id8 == node->self || record->state == PLACE_OUT || record->state == PLACE_GONE ||
-            (peer && peer->said[what] == number))
-            continue;
-        are_all = false;
-        if (is_asking)
-            (void)node_send_plain(node, id8, ask);
-    }
-    if (is_asking)
-        *ask_at = node->now + ASK_US;
-    return are_all;
 }
 
 bool node_is_blocked(const struct node *node, uint64_t id8)

@@ -6,9 +6,14 @@
 #include "node_flow.h"
 #include "types.h"
 
-/* What every peer of the list is asked before something is collected: whether it holds nothing of
- * another class (node_class.c), and nothing that is missing here (node_owed.c). */
-enum node_said { SAID_SWEPT, SAID_OWED, SAID_COUNT };
+/* The polls of node_broadcast.h. Each asks whether a peer: */
+enum node_poll {
+    POLL_SWEPT,       /* holds no row of another replica class (node_swept.c) */
+    POLL_OWED,        /* holds no row that is missing here (node_owed.c) */
+    POLL_FORGET_MAY,  /* agrees to forget a dead peer (node_forget.c) */
+    POLL_FORGET_DONE, /* has the rows that it inherits from that peer */
+    POLL_COUNT
+};
 
 /* What a peer keeps of another one about changes of keys (watch/node_watch_peer.c). */
 struct node_watch_peer {
@@ -68,11 +73,10 @@ struct node_peer {
     uint32_t differed;       /* partitions that differed in it, before they were pulled */
     uint8_t zone_tries;      /* failed rounds with it that other zones still wait for */
     uint64_t boot_counter;
-    uint64_t sequence;         /* the highest commit sequence that it announced (node_sequence.c) */
-    uint64_t sequence_seen;    /* ours, as it reported before our store was read */
-    uint64_t said[SAID_COUNT]; /* number of the last question it said yes to: node_all_said */
+    uint64_t sequence;      /* the highest commit sequence that it announced (node_sequence.c) */
+    uint64_t sequence_seen; /* ours, as it reported before our store was read */
+    uint64_t polls[POLL_COUNT];            /* the last question of each to which it said yes */
     uint64_t key_stamp, key_by, key_round; /* the ring on its disk, as it said in that round */
-    uint32_t forget_round[2];              /* the last questions of ours it said yes to */
     uint64_t cache_sent, cache_acked;      /* versions of cache invalidations: node_spent.c */
     instant cache_resend_at;
     struct node_link *link; /* the one we send on; READY, or on its way */

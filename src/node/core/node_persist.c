@@ -87,19 +87,8 @@ void node_persist_cell(struct node *node)
 
 static uint32_t persist_spaces(struct node *node, struct store_row *rows)
 {
-    uint32_t count = 0;
+    uint32_t count = node_replicated_rows(node, SUBSYSTEM_SPACES, rows);
 
-    for (uint32_t i = 0; node->spaces && i < place_spaces_count(node->spaces); i++) {
-        const struct space_record *space = place_spaces_at(node->spaces, i);
-        uint8_t room[NAMESPACE_RECORD_SIZE_MAX], name[16 + NS_SIZE_MAX];
-        struct writer out = writer_over(room, sizeof(room));
-        struct writer key = writer_over(name, sizeof(name));
-
-        write_slice(&key, slice_text(NODE_SYS_SPACE));
-        write_bytes(&key, space->name, space->name_size);
-        if (wire_space_encode(space, &out) == STATUS_OK)
-            node_persist_row(node, &rows[count++], writer_done(&key), writer_done(&out));
-    }
     if (node->spaces && place_spaces_had_together(node->spaces))
         persist_number(node, &rows[count++], STORE_TOGETHER_KEY, 1);
     return count;
@@ -124,8 +113,7 @@ static uint32_t persist_lists(struct node *node, struct store_row *rows)
             persist_named(node, &rows[count++], NODE_SYS_PLACE, &place->id, writer_done(&out));
     }
     count += persist_with_places(node, rows + count);
-    count += persist_spaces(node, rows + count);
-    return count + node_tokens_persist(node, rows + count);
+    return count + persist_spaces(node, rows + count);
 }
 
 /* Twice: without it, rows say nothing, and a peer that knows no seeds would found another cluster.
@@ -196,8 +184,7 @@ static struct node_write *persist_due(struct node *node)
 {
     uint32_t places = node->place ? place_count(node->place) : 0;
     uint32_t spaces = node->spaces ? place_spaces_count(node->spaces) : 0;
-    uint32_t lists = swim_count(node->swim) + places + spaces + TOKENS_MAX + SUBSYSTEM_COUNT,
-             count = 0;
+    uint32_t lists = swim_count(node->swim) + places + spaces + SUBSYSTEM_COUNT, count = 0;
     const struct node_clock *clock = &node->clocks;
     struct store_row *rows;
     struct node_write *write;
@@ -275,6 +262,7 @@ void node_persist_again(struct node *node)
 {
     node_persist_soon(node);
     node_persist_clock(node);
+    node_replicated_unsave(node);
 }
 
 void node_persist_incarnation(struct node *node, uint64_t incarnation)

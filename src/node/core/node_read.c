@@ -2,8 +2,6 @@
  * What is asked for here comes back as LOADED, in another step. */
 #include "node_core_impl.h"
 
-#define COUNTED_BYTES_MAX (1u << 20) /* of rows in one page */
-
 static void row_loaded(struct node *node, struct node_read *read, const struct event *event)
 {
     struct slice row_key = blob_slice(read->row_key), object = SLICE_NONE;
@@ -80,31 +78,6 @@ struct store_range node_partition_rows(const struct node *node, uint32_t partiti
                                 .from = slice_of(bounds, 8),
                                 .until = has_end ? slice_of(bounds + 8, 8) : SLICE_NONE,
                                 .rows_max = SCAN_ROWS_MAX};
-}
-
-struct node_read *node_read_counted(struct node *node, node_read_loaded *loaded, uint32_t partition,
-                                    const struct blob *cursor)
-{
-    uint8_t bounds[16];
-    struct store_range range = node_partition_rows(node, partition, bounds);
-
-    if (cursor)
-        range.from = blob_slice(cursor);
-    range.bytes_max = COUNTED_BYTES_MAX;
-    range.is_passing = true;
-    return node_read_start(node, loaded, &range);
-}
-
-uint64_t node_count_pause(const struct node *node, instant began, const struct event *page)
-{
-    const uint64_t pause_per_read_time = 3, us_per_byte_max = 2;
-    uint64_t bytes = 0;
-
-    if (pool_used(&node->tasks) == 0)
-        return 0;
-    for (uint32_t i = 0; i < page->loaded.count; i++)
-        bytes += page->loaded.rows[i].key.size + page->loaded.rows[i].value.size;
-    return instant_min(pause_per_read_time * (node->now - began), us_per_byte_max * bytes);
 }
 
 struct prefix_cut node_cut(const struct node *node)
@@ -184,4 +157,12 @@ struct blob *node_key_behind(struct slice key)
 bool node_reads_are_few(const struct node *node)
 {
     return pool_used(&node->state.io->reads) < node->state.io->reads.capacity / 2;
+}
+
+struct slice node_key_after(struct node *node, struct slice key)
+{
+    struct blob *behind = node_key_behind(key);
+
+    effects_hold_blob(node->fx, behind);
+    return blob_slice(behind);
 }

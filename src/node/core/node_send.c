@@ -257,15 +257,9 @@ void node_send_all(struct node *node, const struct message *message)
 {
     uint32_t told = 0;
 
-    for (uint32_t i = 0; i < swim_count(node->swim) && told < NEWS_MAX; i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
-        uint64_t id8 = id_prefix(&view->id);
-
-        if (id8 == node->self || view->rank >= RANK_DEAD)
-            continue;
-        send_news(node, view, message);
-        told++;
-    }
+    node_each_peer (node, TO_LIVE, id8)
+        if (told++ < NEWS_MAX)
+            send_news(node, swim_find(node->swim, id8), message);
 }
 
 void node_flush(struct node *node, struct effects *effects)

@@ -44,7 +44,6 @@
 #define NODE_LOOKUP_JOIN 1ull           /* number of the lookup for ourselves: no task has it */
 #define NODE_SYS_CELL "founding/parted" /* behind the founding, before the lists */
 #define NODE_SYS_FLOOR "history"        /* node_policy.c */
-#define NODE_SYS_POLICY "history/"      /* node_policies.c */
 #define NODE_SYS_OWED "owed"            /* node_owed.c */
 #define NODE_SYS_PROMISED "promised"    /* node_strong_absent.c */
 #define NODE_SYS_REWINDS "rewinds"      /* node_rewind.c */
@@ -53,9 +52,6 @@
 #define NODE_SYS_SEQUENCE "sequence" /* node_sequence.c; read after the members */
 #define NODE_SYS_MEMBER "member/"    /* names of rows of `sys` begin with it */
 #define NODE_SYS_PLACE "place/"
-#define NODE_SYS_SPACE "space/"
-#define NODE_SYS_TOKEN "token/"
-#define NODE_SYS_SERVICE "service/"
 
 /* What a MESH is about. */
 enum mesh_about {
@@ -95,10 +91,12 @@ struct node_write {
     bool is_quiet;  /* of a key with one order: clients see no change */
 
     bool is_evictable;    /* the eviction policy of its namespace does not protect the key */
+    bool is_collecting;   /* it deletes rows of `partition` for garbage collection */
     bool deletes_root;    /* of a set or map */
     bool changes_listing; /* it creates, deletes or locks a key, or changes its expiry */
     bool had_before, was_dead, is_dead, was_split, is_split; /* nothing live; several values */
-    uint32_t gc, partition;                                  /* gc: a round's, 0: none */
+    enum subsystem list;    /* the replicated list whose rows it has */
+    uint32_t gc, partition; /* gc: a round's, 0: none */
     struct hash16 before, after;
     struct persist_marks {
         uint64_t promised;              /* the bound for promises that it stores; 0: none */
@@ -120,6 +118,7 @@ typedef void node_read_loaded(struct node *node, struct node_read *read, const s
 struct node_read {
     uint64_t ticket;
     node_read_loaded *loaded;
+    struct node_walk *walk; /* that the page is for, unless it was stopped */
     struct blob *row_key;   /* ROW; LIST: keys asked for by name; ROWS: a namespace */
     struct list tasks;      /* ROW */
     uint64_t peer, request; /* who asked, his request. LEAF: request: sync token; GC: round */

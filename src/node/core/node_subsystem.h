@@ -78,7 +78,8 @@ struct node_subsystem {
     void (*traced)(struct node *node, const struct result_event *event);
 
     /* --- its own rows, in the family `sys` */
-    const char *sys_prefix; /* of the rows that `load` receives at a start */
+    const struct replicated_list *list; /* node_replicated.h */
+    const char *sys_prefix;             /* of the rows that `load` receives at a start */
     void (*load)(struct node *node, struct slice key, struct slice body);
     void (*persist)(struct node *node, struct node_sys_rows *rows); /* after node_persist_soon */
     void (*save)(struct node *node);                                /* once a second */

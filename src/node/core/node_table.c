@@ -25,17 +25,18 @@ static bool table_is_in(uint64_t ranges, uint64_t id8)
 /* Everything but rows, which is short. */
 static struct message table_head(struct node *node, bool is_reply)
 {
-    return (struct message){
+    struct message message = {
         .kind = MESSAGE_TABLE,
         .table = {.is_reply = is_reply,
-                  .spaces = node_space_brief(node),
-                  .tokens = node_tokens_brief(node),
                   .founding = node_founding_hash(node),
                   .cell = node->cells.own,
                   .shared = node_cell_view(node) > 0 ? catalog_shared_digest(node->catalog) | 1 : 0,
                   .peers = node->place ? place_count(node->place) : 0,
                   .keyring = node->keyring.stamp,
                   .keyring_by = node->keyring.by}};
+
+    node_replicated_brief(node, &message);
+    return message;
 }
 
 void node_table_brief(struct node *node, uint64_t peer, bool is_reply)
@@ -157,4 +158,24 @@ void node_place_differs(struct node *node, uint64_t id8)
     if (newest)
         node_place_tell(node, id8, newest);
     node_table_soon(node, id8);
+}
+
+/* What pings say of the ring; 0: it is as the founder made it. */
+static uint64_t table_keys_digest(const struct node *node)
+{
+    uint64_t words[] = {node->keyring.stamp, node->keyring.by};
+    uint8_t key[HASH_SEED_SIZE] = {0};
+
+    return words[0] ? hash_sip64(key, words, sizeof(words)) : 0;
+}
+
+uint64_t node_lists_common(const struct node *node)
+{
+    return node_replicated_digest(node) + table_keys_digest(node);
+}
+
+void node_lists_digest(struct node *node)
+{
+    swim_place_digest(node->swim, place_digest(node->place) + node_lists_common(node) +
+                                      node->cells.own * 0x9e3779b97f4a7c15u);
 }

@@ -3,6 +3,8 @@
 #ifndef GOSSAMER_NODE_TASK_H
 #define GOSSAMER_NODE_TASK_H
 
+#include <stdalign.h>
+
 #include "bytes.h"
 #include "hash.h"
 #include "list.h"
@@ -100,6 +102,7 @@ struct task_coord {
     uint64_t expires;      /* of the value written: wall ms, 0 never */
     bool is_created, is_unchanged; /* as in struct node_outcome */
     struct sequenced sequenced;
+    struct blob *counted; /* what an increment first wrote; a retry may send a newer object */
     /* The following fields are for strong keys. */
     struct dot next;     /* the version that a round gives this change; timestamp 0: no round */
     enum status verdict; /* the result, which is final when a quorum has accepted that version */
@@ -208,13 +211,6 @@ struct task_idempotency {
     struct blob *done;           /* the outcome to tell, while the record is written or read */
 };
 
-/* What a TASK_LOG is for (log/node_log_task.c). */
-struct task_log {
-    enum { LOG_LOAD_ROW, LOG_INSTALL_ROW, LOG_LOAD_TAIL } purpose;
-    uint64_t parent;        /* the sequencer's term, or the task that writes the tail */
-    uint64_t version, base; /* LOG_INSTALL_ROW: as in the entry */
-};
-
 struct node;
 struct node_task;
 struct quorum_output;
@@ -223,7 +219,8 @@ struct quorum_output;
 typedef void node_task_done(struct node *node, struct node_task *child,
                             const struct node_outcome *outcome);
 
-/* How a task of one kind continues after each thing that it can wait for. NULL: it never does. */
+/* How a task continues after each thing that it can wait for. Each kind of task has a set of them
+ * (node_dispatch.c). A procedure replaces some with its own, through task->handlers. */
 struct task_handlers {
     void (*begin)(struct node *node, struct node_task *task); /* also after a pause */
     void (*loaded)(struct node *node, struct node_task *task, enum status status, struct slice row);
@@ -236,12 +233,53 @@ struct task_handlers {
     void (*finish)(struct node *node, struct node_task *task, const struct node_outcome *outcome);
 };
 
+/* Why an operation has been repeated (request/node_retry.c, request/node_session.c). */
+struct task_retry {
+    bool was_unreachable; /* an earlier attempt found no quorum */
+    bool is_raised;       /* its session made the read stricter than was asked */
+    bool is_behind;       /* and the owners that answered were behind the session */
+    uint8_t waits;        /* for owners that were behind, or for the claim of another attempt */
+};
+
+/* The keyspace events of a change of a strong key, which are sent when it has been chosen. */
+struct task_events {
+    struct blob *packed;
+    uint64_t revision; /* of the last attempt that had events; TASK_ROUND: of an expiry */
+    uint64_t first;    /* the revision of the first attempt that had events */
+    uint64_t expired;  /* the revision of the expiry that this attempt replaces, or 0 */
+};
+
+/* TASK_MERGE, TASK_GIVE and TASK_ROW: a row that is being copied. */
+struct task_row {
+    uint16_t batch;        /* its index among the batches of anti-entropy; TASK_ROW: + 1, or 0 */
+    bool is_last;          /* TASK_MERGE of a strong key: too few owners can agree */
+    bool is_carried;       /* TASK_ROW: misplaced */
+    uint64_t carried_from; /* the prefix of the row key that it had */
+};
+
+/* What a coordinator or a proposer has asked of this replica. */
+struct task_replica {
+    struct hash16 digest; /* TASK_GET: of the asker's copy */
+    bool is_fallback;     /* TASK_PUT: this peer stores the write for an unreachable owner */
+    bool has_siblings;    /* TASK_PUT: the merged row has values beside the write */
+    struct sequenced sequenced;
+    uint64_t ballot; /* TASK_PROMISE */
+};
+
+/* The state of the procedure that a task runs, which declares the type. It is zero at first. */
+#define TASK_STATE_SIZE 64
+#define TASK_STATE(task, type)                                                                     \
+    ((type *)((uintptr_t)(task)->state +                                                           \
+              0 * sizeof(char[sizeof(type) <= TASK_STATE_SIZE ? 1 : -1])))
+
 #define DATED_NOTHING 1u
 
 struct node_task {
-    struct node_timer timer; /* deadline, or the end of a pause or of one try */
-    struct list in_load;     /* waiting for the same cold row, or for a group */
-    struct list in_named;    /* a change with one order that this peer has named */
+    struct node_timer timer;              /* deadline, or the end of a pause or of one try */
+    struct list in_load;                  /* waiting for the same cold row, or for a group */
+    struct list in_named;                 /* a change with one order that this peer has named */
+    const struct task_handlers *handlers; /* NULL, or any member NULL: those of its kind */
+    alignas(8) uint8_t state[TASK_STATE_SIZE];
     enum node_task_kind kind;
     enum node_task_step step;
     uint64_t id;          /* request number of everything it sends; 0: a free place */
@@ -250,7 +288,6 @@ struct node_task {
     struct op op;         /* slices into memory */
     struct blob *memory;  /* ns, key, context, meta, body */
     struct blob *object;  /* encoded object: asked to merge, read by a quorum, or being written */
-    struct blob *counted; /* what an increment first wrote; a retry may send a newer object */
     uint64_t hash_prefix; /* of its row key */
     uint32_t gc;          /* number of the partition when `object` was read */
     instant started, deadline;
@@ -260,20 +297,11 @@ struct node_task {
     uint64_t dated;       /* TASK_ROUND, TASK_PUT: as in PUT_OBJ */
     struct past *past;    /* owned; NULL unless it reads the past */
     struct task_old old;
-    /* The keyspace events of a change of a strong key, which are sent when it has been chosen. */
-    struct blob *events;
-    uint64_t events_revision; /* of the last attempt that had events; TASK_ROUND: of an expiry */
-    uint64_t events_first;    /* the revision of the first attempt that had events */
-    uint64_t events_expired;  /* the revision of the expiry that this attempt replaces, or 0 */
+    struct task_events events;
     union {
         struct { /* TASK_CLIENT, TASK_OP, TASK_RECORD, TASK_SPAN: an operation */
             ticket ticket;
             bool is_cancelled;
-            bool was_unreachable; /* an earlier attempt found no quorum: node_retry.c */
-            bool is_raised;       /* its session made the read stricter than was asked */
-            bool is_behind;       /* and owners that answered were behind it */
-            uint8_t waits;        /* for owners that were behind, or for somebody else's claim */
-            uint8_t span;         /* TASK_SPAN: first bits that the keys share */
             uint8_t leads;        /* index + 1 of the group that it leads; 0: none */
             bool is_mixed;        /* a delete has found other types beside a set or map */
             uint64_t txn;         /* the transaction that a client waits for; 0: none */
@@ -282,92 +310,21 @@ struct node_task {
             uint32_t part;        /* and which part of that it does */
             bool may_retry;       /* a child that is retried like a client's task (node_retry.c) */
             struct node_barrier barrier;
+            struct task_retry retry;
             struct task_away away;
             struct task_coord coord;
             struct task_idempotency idempotency;
-            union { /* by op.kind; most need none */
-                struct {
-                    uint32_t used;       /* bytes of the body whose rows are begun */
-                    uint32_t open, rows; /* in work, and durable */
-                    uint32_t known;      /* of these: changed nothing */
-                    uint32_t kept;       /* of those: differ from the archive */
-                    enum status status;  /* why the first row that failed did; OK: none */
-                    bool is_filling;     /* rows are being started */
-                    bool is_at_elements; /* the second pass over the body has begun */
-                    uint64_t rooted;     /* the hash of a collection whose root is in place */
-                } restore;               /* OP_RESTORE */
-                struct {
-                    uint32_t used;    /* bytes of `object` in use */
-                    uint32_t last;    /* partition that is read with this page */
-                    bool asks_all;    /* for a past time, this attempt asks all replicas; */
-                    bool asks_quorum; /* such an attempt has failed */
-                } scan;               /* OP_SCAN */
-                struct {
-                    uint32_t open, silent; /* peers that may answer, and that cannot be asked */
-                } jobs;                    /* OP_JOBS */
-                struct {
-                    struct result_copies keys; /* of the other cells that have answered */
-                    uint32_t counted;          /* a bit for each subtree of cells in `keys` */
-                } census;                      /* OP_CLUSTER */
-                struct {
-                    uint32_t open, silent; /* as above */
-                    size_t used;           /* bytes of `object` */
-                    /* A bit for each subtree of cells that may still answer, and that has not. */
-                    uint32_t pending, missing;
-                    uint8_t bits;    /* the peers that share so many bits are asked directly */
-                    uint8_t gap;     /* enum mesh_gap */
-                    uint8_t retries; /* after the replies of older contacts */
-                } mesh;              /* what node_mesh_asks_all */
-                struct {
-                    uint32_t open, heard, size; /* as above; listeners; bytes of what was said */
-                    uint32_t acks, required;    /* witnesses that have the message; a majority */
-                    uint32_t cells;             /* other cells that have not confirmed it */
-                    bool is_late;               /* it only waits for those, and not for the count */
-                } publish;                      /* OP_PUBLISH */
-                struct {
-                    uint32_t round;  /* of questions */
-                    bool is_changed; /* the step is made: who has acknowledged it? */
-                } keys;              /* OP_KEYS */
-                struct {
-                    uint64_t began;   /* a stamp */
-                    uint64_t layout;  /* under which the peers were asked */
-                    int64_t ahead_ms; /* the correction of this peer's clock at that time */
-                    bool lacks_time;  /* the time is unknown, so the page includes expired values */
-                    bool is_wide;     /* of several cells */
-                    bool asks_all, asks_quorum; /* as for a scan */
-                    bool awaits_history;        /* settings are written, and history begins */
-                    bool seeks_files;           /* it lists what rules out `history_bytes` */
-                    bool is_set; /* settings are written: who has not heard of them? */
-                } list;          /* OP_LIST, and what looks for a namespace's keys */
-            };
         };
-        struct { /* TASK_MERGE, TASK_GIVE, TASK_ROW: a row on its way */
-            uint16_t
-                batch; /* its place in node->state.rounds->batches; TASK_ROW: + 1, 0: in none */
-            bool is_carried;       /* TASK_ROW: misplaced */
-            bool is_read;          /* TASK_ROW: `object` supersedes what the owners hold */
-            bool is_known;         /* TASK_ROW: the restore leaves the row alone */
-            bool is_kept;          /* TASK_ROW: it does so although the archived row differs */
-            bool needs_root;       /* TASK_ROW: an element whose root must be checked first */
-            bool is_moving;        /* TASK_ROW: its namespace was changing partitions */
-            bool is_unfenced;      /* TASK_ROW: the archived fencing token was refused */
-            uint64_t carried_from; /* prefix of the row key it had */
-            uint64_t read_stamp;   /* TASK_ROW: the HLC timestamp before its quorum read */
-            uint64_t kept_ms;      /* TASK_ROW: node_gc_kept_ms at its owners */
-            uint64_t field_stamp;  /* TASK_ROW: of a map's row whose field must be checked first */
-            uint64_t first_stamp;  /* TASK_ROW: the first read_stamp, once it checks its write */
-            bool is_last; /* TASK_MERGE of a key with one order: too few owners can agree */
-        } row;
-        struct hash16 digest;  /* TASK_GET: the asker's copy */
-        struct {               /* TASK_PUT */
-            bool is_fallback;  /* this peer stores the write for an unreachable owner */
-            bool has_siblings; /* the merged row has values beside the write */
-            struct sequenced sequenced;
-        };
+        struct task_row row;
+        struct task_replica replica;
         struct task_round round;
-        struct task_log log;
-        uint64_t ballot; /* TASK_PROMISE */
     };
 };
+
+/* Calls a handler of a task. The arguments are the handler's own, and begin with the node. */
+#define node_task_call(task, step, ...)                                                            \
+    ((task)->handlers && (task)->handlers->step ? (task)->handlers                                 \
+                                                : &node->handlers[(task)->kind])                   \
+        ->step(__VA_ARGS__)
 
 #endif

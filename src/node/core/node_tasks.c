@@ -107,10 +107,11 @@ void node_task_free(struct node_task *task)
     node_task_free_past(task);
     blob_drop(&task->memory);
     blob_drop(&task->object);
-    blob_drop(&task->events);
-    blob_drop(&task->counted);
-    if (node_task_runs(task))
+    blob_drop(&task->events.packed);
+    if (node_task_runs(task)) {
+        blob_drop(&task->coord.counted);
         blob_drop(&task->idempotency.done);
+    }
     task->id = 0;
 }
 
@@ -316,7 +317,7 @@ static void task_row(struct node *node, struct node_task *task, enum status stat
     task->old.size = status != STATUS_OK ? 0
                      : task->old.headed  ? task->old.headed
                                          : (uint32_t)object.size;
-    node->handlers[task->kind].loaded(node, task, status, object);
+    node_task_call(task, loaded, node, task, status, object);
 }
 
 /* Loads the head of the key whose retained row the task merges. False: the task waits or failed. */
@@ -380,7 +381,7 @@ void node_task_loaded(struct node *node, struct node_task *task, struct slice ro
 
 void node_task_begin(struct node *node, struct node_task *task)
 {
-    node->handlers[task->kind].begin(node, task);
+    node_task_call(task, begin, node, task);
 }
 
 void node_task_stored(struct node *node, uint64_t id, enum status status)
@@ -388,7 +389,7 @@ void node_task_stored(struct node *node, uint64_t id, enum status status)
     struct node_task *task = node_task_find(node, id);
 
     if (task)
-        node->handlers[task->kind].stored(node, task, status);
+        node_task_call(task, stored, node, task, status);
     else /* other replicas were faster than our disk, but the quorum write still counts */
         quorum_stored(node->quorum, node->now, id, status);
 }
@@ -399,7 +400,7 @@ static void task_timer(struct node *node, struct node_timer *timer)
     struct node_task *task = list_entry(timer, struct node_task, timer);
 
     if (task->step != STEP_PAUSE) {
-        node->handlers[task->kind].expired(node, task);
+        node_task_call(task, expired, node, task);
         return;
     }
     heap_set(&node->timers, &task->timer.in_timers, task->deadline + GRACE_US);
@@ -408,12 +409,11 @@ static void task_timer(struct node *node, struct node_timer *timer)
 
 void node_task_fail(struct node *node, struct node_task *task, enum status status)
 {
-    ensure(node->handlers[task->kind].fail);
-    node->handlers[task->kind].fail(node, task, status);
+    node_task_call(task, fail, node, task, status);
 }
 
 void node_finish(struct node *node, struct node_task *task, const struct node_outcome *outcome)
 {
     ensure(node_task_runs(task));
-    node->handlers[task->kind].finish(node, task, outcome);
+    node_task_call(task, finish, node, task, outcome);
 }

@@ -47,6 +47,7 @@ void node_gc_delete(struct node *node)
         return;
     node_gc_reset(node);
     node_wake(node, SUBSYSTEM_GC, INSTANT_NEVER);
+    node_walk_stop(node, &node->state.gc->expiry.walk);
     blob_drop(&node->state.gc->root);
     free(node->state.gc->again);
     free(node->state.gc->ended);

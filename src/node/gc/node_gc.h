@@ -17,8 +17,6 @@ void node_gc_message(struct node *node, uint64_t peer, const struct message *mes
 void node_gc_loaded(struct node *node, struct node_read *read, const struct event *event);
 /* Starts a search for expired keys if one is due, and continues it with a page of rows. */
 void node_gc_expiry_tick(struct node *node);
-/* Returns whether a value that expired at `gone_ms` has been counted for history_bytes. */
-void node_gc_expiry_loaded(struct node *node, struct node_read *read, const struct event *event);
 /* A write of a round is durable, or not. */
 void node_gc_stored(struct node *node, const struct node_write *done, enum status status);
 

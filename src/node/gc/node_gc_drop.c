@@ -136,6 +136,8 @@ static void drop_more(struct node *node, struct gc_round *round)
         return;
     }
     write->gc = round->ref;
+    write->is_collecting = true;
+    write->partition = round->partition;
     write->done = node_gc_stored;
     for (round->end = round->at; round->end < round->item_count && dropped < GC_CHUNK_ROWS;
          round->end++) {

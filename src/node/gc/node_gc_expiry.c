@@ -9,8 +9,7 @@
 #include "watch/node_watch.h"
 
 #define EXPIRY_GRACE_MS 1000u /* most pauses are shorter */
-#define EXPIRY_PAGE_BYTES (1u << 20)
-#define EXPIRY_REST 4u /* the time between two passes, in durations of a pass */
+#define EXPIRY_REST 4u        /* the time between two passes, in durations of a pass */
 
 static bool expiry_is_due(struct node *node, uint32_t partition, bool gc_suffices)
 {
@@ -39,67 +38,6 @@ static bool expiry_has_history_limit(const struct node *node)
     return false;
 }
 
-/* Reads a page of the current partition, from its start or after a row. */
-static void expiry_read(struct node *node, struct slice after)
-{
-    struct gc_expiry *expiry = &node->state.gc->expiry;
-    uint8_t bounds[16];
-    struct store_range range = node_partition_rows(node, expiry->at, bounds);
-    struct writer next = effects_writer(node->fx, after.size + 1);
-
-    write_slice(&next, after);
-    write_u8(&next, 0);
-    range.from = after.size > 0 ? writer_done(&next) : range.from;
-    range.bytes_max = EXPIRY_PAGE_BYTES;
-    range.is_passing = true;
-    expiry->is_reading =
-        node->phase == NODE_OPEN && node_read_start(node, node_gc_expiry_loaded, &range);
-    if (!expiry->is_reading)
-        node_gc_expiry_by(node, expiry->at, 1);
-}
-
-/* Continues the pass with the first partition from `first` on that is due. */
-static void expiry_continue(struct node *node, uint32_t first)
-{
-    struct gc_expiry *expiry = &node->state.gc->expiry;
-    bool gc_suffices =
-        node_gc_may_start(node) && !expiry_has_stuck_disk(node) && !expiry_has_history_limit(node);
-
-    for (expiry->at = first; expiry->at < place_partition_count(node->place); expiry->at++) {
-        uint64_t *reported_ms = &node->history.expiries_until_ms[expiry->at];
-
-        if (!expiry_is_due(node, expiry->at, gc_suffices))
-            continue;
-        if (*reported_ms > node->wall_ms) /* the clock was set back */
-            *reported_ms = 0;
-        expiry->due_ms[expiry->at] = 0;
-        expiry->until_ms = node->wall_ms;
-        expiry_read(node, SLICE_NONE);
-        return;
-    }
-    expiry->is_reading = false;
-    expiry->starts = node->now + INSTANT_S(1) +
-                     instant_min(EXPIRY_REST * (node->now - expiry->starts), GC_AGAIN_US);
-}
-
-void node_gc_expiry_tick(struct node *node)
-{
-    struct gc_expiry *expiry =
-        node->state.gc && node->config.gc_interval_ms ? &node->state.gc->expiry : NULL;
-    uint64_t began_ms;
-
-    if (!expiry || expiry->is_reading || node->now < expiry->starts || !node->clocks.is_known)
-        return;
-    /* Older values may have been counted before a restart, or by a former replica. */
-    began_ms = expiry->began_ms ? expiry->began_ms : node->wall_ms;
-    node->history.expiries_since_ms = began_ms > EXPIRY_GRACE_MS ? began_ms - EXPIRY_GRACE_MS : 0;
-    expiry->began_ms = node->wall_ms;
-    if (!node_watch_is_asked(node) && !expiry_has_history_limit(node))
-        return;
-    expiry->starts = node->now;
-    expiry_continue(node, 0);
-}
-
 /* Counts the row in object_a if it has become history by expiring since the last pass. */
 static void expiry_count(struct node *node, const struct store_row *row)
 {
@@ -112,47 +50,86 @@ static void expiry_count(struct node *node, const struct store_row *row)
         node_history_limit(node, ns) == 0 || !node_history_keeps_row(name))
         return;
     if (gone_ms > expiry->until_ms)
-        node_gc_expiry_by(node, expiry->at, gone_ms);
-    else if (!node_history_has_counted(node, ns, expiry->at, gone_ms))
-        node_policy_count(node, ns, expiry->at, row->key.size + row->value.size,
+        node_gc_expiry_by(node, expiry->walk.partition, gone_ms);
+    else if (!node_history_has_counted(node, ns, expiry->walk.partition, gone_ms))
+        node_policy_count(node, ns, expiry->walk.partition, row->key.size + row->value.size,
                           crdt_stamp_of(gone_ms));
 }
 
-static void expiry_check_row(struct node *node, const struct store_row *row)
+static bool expiry_check_row(struct node *node, const struct store_row *row)
 {
     const struct gc_expiry *expiry = &node->state.gc->expiry;
     const struct crdt_object *object = &node->object_a;
     uint64_t next;
 
     if (!node_gc_decode(node, row))
-        return;
+        return true;
     expiry_count(node, row);
     next = crdt_object_next_expiry(object, expiry->until_ms);
     if (next != UINT64_MAX)
-        node_gc_expiry_by(node, expiry->at, next);
-    if (crdt_object_next_expiry(object, node->history.expiries_until_ms[expiry->at]) <=
+        node_gc_expiry_by(node, expiry->walk.partition, next);
+    if (crdt_object_next_expiry(object, node->history.expiries_until_ms[expiry->walk.partition]) <=
         expiry->until_ms)
-        node_watch_expired(node, expiry->at, row->key, true);
+        node_watch_expired(node, expiry->walk.partition, row->key, true);
+    return true;
 }
 
-void node_gc_expiry_loaded(struct node *node, struct node_read *read, const struct event *event)
-{
-    struct gc_expiry *expiry = node->state.gc ? &node->state.gc->expiry : NULL;
-    bool is_ok = event->loaded.status == STATUS_OK || event->loaded.status == STATUS_END;
-    uint32_t count = is_ok ? event->loaded.count : 0;
+static void expiry_end(struct node *node, enum status status);
 
-    node_read_end(node, read);
-    if (!expiry || !expiry->is_reading)
-        return;
-    for (uint32_t i = 0; i < count; i++)
-        expiry_check_row(node, &event->loaded.rows[i]);
-    if (event->loaded.status == STATUS_OK && count > 0) {
-        expiry_read(node, event->loaded.rows[count - 1].key);
+/* Continues the pass with the first partition from `first` on that is due. */
+static void expiry_continue(struct node *node, uint32_t first)
+{
+    static const struct walk_kind kind = {.family = STORE_OBJ,
+                                          .row = expiry_check_row,
+                                          .end = expiry_end,
+                                          .pause = node_walk_at_once};
+    struct gc_expiry *expiry = &node->state.gc->expiry;
+    bool gc_suffices =
+        node_gc_may_start(node) && !expiry_has_stuck_disk(node) && !expiry_has_history_limit(node);
+
+    for (uint32_t p = first; p < place_partition_count(node->place); p++) {
+        uint64_t *reported_ms = &node->history.expiries_until_ms[p];
+
+        if (!expiry_is_due(node, p, gc_suffices))
+            continue;
+        if (*reported_ms > node->wall_ms) /* the clock was set back */
+            *reported_ms = 0;
+        expiry->due_ms[p] = 0;
+        expiry->until_ms = node->wall_ms;
+        node_walk_start(node, &expiry->walk, &kind, p, 0);
         return;
     }
-    if (is_ok)
-        node->history.expiries_until_ms[expiry->at] = expiry->until_ms;
+    expiry->starts = node->now + INSTANT_S(1) +
+                     instant_min(EXPIRY_REST * (node->now - expiry->starts), GC_AGAIN_US);
+}
+
+static void expiry_end(struct node *node, enum status status)
+{
+    struct gc_expiry *expiry = &node->state.gc->expiry;
+    uint32_t partition = expiry->walk.partition;
+
+    node_walk_stop(node, &expiry->walk);
+    if (status == STATUS_END)
+        node->history.expiries_until_ms[partition] = expiry->until_ms;
     else
-        node_gc_expiry_by(node, expiry->at, 1);
-    expiry_continue(node, expiry->at + 1);
+        node_gc_expiry_by(node, partition, 1);
+    expiry_continue(node, partition + 1);
+}
+
+void node_gc_expiry_tick(struct node *node)
+{
+    struct gc_expiry *expiry =
+        node->state.gc && node->config.gc_interval_ms ? &node->state.gc->expiry : NULL;
+    uint64_t began_ms;
+
+    if (!expiry || expiry->walk.is_running || node->now < expiry->starts || !node->clocks.is_known)
+        return;
+    /* Older values may have been counted before a restart, or by a former replica. */
+    began_ms = expiry->began_ms ? expiry->began_ms : node->wall_ms;
+    node->history.expiries_since_ms = began_ms > EXPIRY_GRACE_MS ? began_ms - EXPIRY_GRACE_MS : 0;
+    expiry->began_ms = node->wall_ms;
+    if (!node_watch_is_asked(node) && !expiry_has_history_limit(node))
+        return;
+    expiry->starts = node->now;
+    expiry_continue(node, 0);
 }

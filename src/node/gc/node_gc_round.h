@@ -103,10 +103,9 @@ struct gc_voter {
 struct gc_expiry {
     uint64_t *due_ms;  /* owned, for each partition: no unreported row expires earlier; 0: none */
     instant starts;    /* the current pass, or the next one at the earliest */
-    uint64_t until_ms; /* when the read of partition `at` began */
+    uint64_t until_ms; /* when the read of the walk's partition began */
     uint64_t began_ms; /* when the current or the latest pass began */
-    uint32_t at;
-    bool is_reading;
+    struct node_walk walk;
 };
 
 struct node_gc {

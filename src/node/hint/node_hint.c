@@ -46,7 +46,7 @@ void node_hints_delete(struct node *node)
     node_wake(node, SUBSYSTEM_HINTS, INSTANT_NEVER);
     hints_delete(node->state.hints->books);
     buffer_close(&node->state.hints->gone);
-    blob_drop(&node->state.hints->after);
+    node_walk_stop(node, &node->state.hints->load);
     free(node->state.hints);
     node->state.hints = NULL;
 }

@@ -8,13 +8,12 @@
 
 struct node_hints {
     struct hints *books;
-    uint64_t layout;    /* under which owners were found equal */
-    struct buffer gone; /* rows to delete: n x (u16 size | key) */
-    bool was_refused;   /* a write failed, so hints that count as unsaved may have rows */
-    bool is_giving;     /* hints are being looked at */
-    bool is_loading;    /* a page of our rows is being read */
-    bool is_loaded;     /* rows of an earlier process are in the books */
-    struct blob *after; /* owned: the last of them that was read */
+    uint64_t layout;       /* under which owners were found equal */
+    struct buffer gone;    /* rows to delete: n x (u16 size | key) */
+    bool was_refused;      /* a write failed, so hints that count as unsaved may have rows */
+    bool is_giving;        /* hints are being looked at */
+    bool is_loaded;        /* rows of an earlier process are in the books */
+    struct node_walk load; /* of those rows */
 };
 
 /* --- node_hint.c */
@@ -48,8 +47,6 @@ void node_hint_ended(struct node *node, struct node_task *task, enum status stat
 
 /* Writes were lost: everything is written again. */
 void node_hints_unsave(struct node *node);
-/* A page of hints of an earlier process was read. */
-void node_hint_loaded(struct node *node, struct node_read *read, const struct event *event);
 
 /* --- node_lag.c */
 

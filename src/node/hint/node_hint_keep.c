@@ -4,8 +4,7 @@
  * a crash loses those of the last tick, and comparing finds what they stood for. */
 #include "node_hint_impl.h"
 
-#define KEEP_ROWS 256u            /* of one batch */
-#define KEEP_BYTES_MAX (1u << 20) /* of one page that is read at the start */
+#define KEEP_ROWS 256u /* of one batch */
 
 static struct slice keep_key(uint64_t owner, struct slice row_key, uint8_t room[STORE_KEY_SIZE_MAX])
 {
@@ -91,24 +90,7 @@ bool node_hint_may_have_row(const struct node *node, const struct hint *hint)
 
 /* --- the start */
 
-void node_hint_load(struct node *node)
-{
-    uint8_t room[STORE_KEY_SIZE_MAX + 1];
-    struct writer from = writer_over(room, sizeof(room));
-    struct store_range range = {
-        .family = STORE_HINT, .rows_max = SCAN_ROWS_MAX, .bytes_max = KEEP_BYTES_MAX};
-
-    if (node->state.hints->is_loading)
-        return;
-    if (node->state.hints->after) {
-        write_slice(&from, blob_slice(node->state.hints->after));
-        write_u8(&from, 0);
-        range.from = writer_done(&from);
-    }
-    node->state.hints->is_loading = node_read_start(node, node_hint_loaded, &range) != NULL;
-}
-
-static void keep_loaded_row(struct node *node, const struct store_row *row)
+static bool keep_loaded_row(struct node *node, const struct store_row *row)
 {
     struct hint_row hint = {.is_saved = true};
     struct slice body, ns, name;
@@ -116,30 +98,31 @@ static void keep_loaded_row(struct node *node, const struct store_row *row)
 
     if (row->key.size <= 8 ||
         store_record_open(STORE_HINT, row->key, row->value, &body) != STATUS_OK || body.size != 8)
-        return; /* damaged: comparing finds what it stood for */
+        return true; /* damaged: comparing finds what it stood for */
     hint.owner = bytes_load_u64(row->key.data);
     hint.key = slice_of(row->key.data + 8, row->key.size - 8);
     hint.made_ms = bytes_load_u64(body.data);
     if (store_key_split(hint.key, &prefix, &ns, &name) != STATUS_OK)
-        return;
+        return true;
     hint.partition = place_partition(node->place, prefix);
     node_hint_add(node, &hint);
+    return true;
 }
 
-void node_hint_loaded(struct node *node, struct node_read *read, const struct event *event)
+/* What cannot be read is left to anti-entropy. */
+static void keep_loaded(struct node *node, enum status status)
 {
-    enum status status = event->loaded.status;
-    struct node_hints *hints = node->state.hints;
+    (void)status;
+    node->state.hints->is_loaded = true;
+}
 
-    node_read_end(node, read);
-    for (uint32_t i = 0; i < event->loaded.count; i++)
-        keep_loaded_row(node, &event->loaded.rows[i]);
-    hints->is_loading = false;
-    blob_drop(&hints->after);
-    if (status == STATUS_OK && event->loaded.count > 0) {
-        hints->after = blob_keep(event->loaded.rows[event->loaded.count - 1].key);
-        node_hint_load(node);
-        return;
-    }
-    hints->is_loaded = true; /* what cannot be read is left to anti-entropy */
+void node_hint_load(struct node *node)
+{
+    static const struct walk_kind kind = {.family = STORE_HINT,
+                                          .row = keep_loaded_row,
+                                          .end = keep_loaded,
+                                          .pause = node_walk_at_once};
+
+    if (!node->state.hints->load.is_running)
+        node_walk_start(node, &node->state.hints->load, &kind, WALK_ALL, 0);
 }

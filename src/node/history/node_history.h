@@ -26,13 +26,8 @@ void node_snapshots_end(struct node *node);
 bool node_policy_confirm(struct node *node, struct slice name);
 /* Starts or continues an OP_SNAPSHOT. */
 void node_snapshot_begin(struct node *node, struct node_task *task);
-void node_policies_message(struct node *node, uint64_t peer, const struct message_history *message);
-/* Sends all policies over a new link, ahead of any write. */
-void node_policies_linked(struct node *node, uint64_t peer);
 /* Loads a row of `sys` that holds a policy or the floor. */
 void node_policies_load(struct node *node, struct slice key, struct slice body);
-/* A write has finished, which may have held a policy. */
-void node_policies_stored(struct node *node, const struct node_write *write, enum status status);
 /* Called each second: moves the horizons, and ends the policies of abandoned backups. */
 void node_policies_tick(struct node *node);
 /* Records in the policies the losses that this peer has seen (node_history_note_loss). */

@@ -15,11 +15,6 @@ bool node_past_handles(const struct op *op)
                             (op->kind == OP_LIST && !op->list.is_raw)));
 }
 
-bool node_past_is_backup(const struct op *op)
-{
-    return op->kind == OP_SCAN ? op->scan.is_backup : op->kind == OP_GET && op->kv.is_backup;
-}
-
 /* Returns whether a client's request reaches back only as far as a running backup allows. */
 static bool past_exceeds_setting(const struct node *node, const struct node_task *task)
 {
@@ -44,8 +39,8 @@ static bool past_is_readable(struct node *node, struct node_task *task)
         node_task_pause(node, task); /* another peer may just have completed the policy */
     else if (!is_covered || past_exceeds_setting(node, task))
         node_task_fail(node, task, STATUS_NO_HISTORY);
-    else if (op->at > node->history.floor && !node_past_is_backup(op) && !node_clock_is_known(node))
-        node_task_fail(node, task, STATUS_UNREACHABLE); /* it could raise floors into the future */
+    else if (node_clock_check(node, op) != STATUS_OK)
+        node_task_fail(node, task, STATUS_UNREACHABLE);
     else if ((op->at <= node_history_next_time(node, op->ns, 0) &&
               (op->at <= node->history.floor || !node_history_is_far(node, op->at))) ||
              (node_past_is_backup(op) &&

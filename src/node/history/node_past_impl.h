@@ -8,8 +8,6 @@
 
 /* --- node_past.c */
 
-/* Returns whether a request reads the snapshot of a backup, whose time may be ahead. */
-bool node_past_is_backup(const struct op *op);
 /* Returns a request for a child: of the task's key and time, with its consistency and trace. */
 struct op node_past_op(const struct node_task *task, enum op_kind kind);
 /* Starts a child of `task`. If it cannot, the task's status says so. */

@@ -213,7 +213,7 @@ static void key_search(struct node *node, struct node_task *task)
  * or garbage collection has just removed it. */
 static void key_gap(struct node *node, struct node_task *task)
 {
-    task->was_unreachable = true;
+    task->retry.was_unreachable = true;
     node_task_pause_for(node, task, GAP_PAUSE_US);
 }
 
@@ -405,7 +405,7 @@ void node_past_key_begin(struct node *node, struct node_task *task)
     } else if (op->kind == OP_VERSIONS && is_strong && from.actor != 0) {
         task->past->wanted = from;
         key_scan(node, task, STAGE_FOLLOW, &from.stamp);
-    } else if (is_strong && task->was_unreachable) {
+    } else if (is_strong && task->retry.was_unreachable) {
         key_close(node, task);
     } else if (op->kind == OP_GET && op->kv.body.size > 0) {
         key_from_head(node, task, op->kv.body);

@@ -18,6 +18,8 @@
 #include "gc/node_gc.h"
 #include "txn.h"
 
+#define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 80u + 16u * HISTORY_MARKS_MAX)
+#define MARK_ONE_ROW (1ull << 63) /* in the encoded bytes of a mark */
 #define ASK_US INSTANT_MS(20)
 #define STRAGGLER_US INSTANT_S(1) /* for reachable peers that no quorum needs */
 #define TAKE_OVER_US INSTANT_S(5) /* then any peer completes a policy */
@@ -35,6 +37,30 @@
 static struct slice policy_name(const struct history_policy *policy)
 {
     return slice_of(policy->name, policy->name_size);
+}
+
+static struct slice policy_encode(struct node *node, const struct history_policy *policy)
+{
+    struct writer out = effects_writer(node->fx, POLICY_SIZE_MAX);
+
+    write_u8(&out, policy->name_size);
+    write_slice(&out, policy_name(policy));
+    write_u64(&out, policy->stamp);
+    write_u64(&out, policy->keep_ms);
+    write_u64(&out, policy->bytes_max);
+    write_u64(&out, policy->stopped);
+    write_u64(&out, policy->confirmed);
+    write_u64(&out, policy->horizon);
+    write_u64(&out, policy->lost);
+    write_u64(&out, policy->held);
+    write_u64(&out, policy->released);
+    for (uint32_t i = 0; i < policy->mark_count; i++) {
+        write_u64(&out, policy->marks[i].time);
+        write_u64(&out, policy->marks[i].bytes | (policy->marks[i].is_one_row ? MARK_ONE_ROW : 0));
+    }
+    if (policy->read != 0)
+        write_u64(&out, policy->read); /* older peers ignore what is shorter than a mark */
+    return writer_done(&out);
 }
 
 static bool policy_decode(struct slice bytes, struct history_policy *policy)
@@ -67,49 +93,20 @@ static bool policy_decode(struct slice bytes, struct history_policy *policy)
     return !in.is_bad && policy->stamp <= CRDT_STAMP_MAX && policy->read <= CRDT_STAMP_MAX / 2;
 }
 
-/* --- the disk and the other peers */
-
-static uint64_t policy_write(struct node *node, const struct history_policy *policy, bool is_delete)
+static struct message policy_message(struct node *node, const struct history_policy *policy,
+                                     enum history_step step)
 {
-    struct store_row *row = effects_alloc(node->fx, sizeof(*row));
-    struct writer key = effects_writer(node->fx, sizeof(NODE_SYS_POLICY) + NS_SIZE_MAX);
-    struct node_write *write;
-
-    write_slice(&key, slice_text(NODE_SYS_POLICY));
-    write_slice(&key, policy_name(policy));
-    node_persist_row(node, row, writer_done(&key), node_policy_encode(node, policy));
-    row->is_delete = is_delete;
-    row->value = is_delete ? SLICE_NONE : row->value;
-    write = node->is_read_only || node->phase != NODE_OPEN ? NULL : node_write_start(node, row, 1);
-    if (write)
-        write->done = node_policies_stored;
-    return write ? write->ticket : UINT64_MAX; /* the next tick tries again */
+    return (struct message){
+        .kind = MESSAGE_HISTORY,
+        .history = {.step = (uint8_t)step, .policy = policy_encode(node, policy)}};
 }
 
 static void policy_send_all(struct node *node, const struct history_policy *policy,
                             enum history_step step)
 {
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        uint64_t id8 = id_prefix(&swim_at(node->swim, i)->id);
+    struct message message = policy_message(node, policy, step);
 
-        if (id8 != node->self && node_peer_is_reachable(node, id8))
-            node_policy_tell(node, id8, policy, step);
-    }
-}
-
-void node_policies_linked(struct node *node, uint64_t peer)
-{
-    for (uint32_t i = 0; i < node->history.count; i++)
-        node_policy_tell(node, peer, node->history.policies[i], HISTORY_TELL);
-}
-
-void node_policies_stored(struct node *node, const struct node_write *write, enum status status)
-{
-    struct node_history *history = &node->history;
-
-    for (uint32_t i = 0; i < history->count; i++)
-        if (history->policies[i]->saved_by == write->ticket)
-            history->policies[i]->saved_by = status == STATUS_OK ? 0 : UINT64_MAX;
+    node_send_each(node, TO_REACHABLE, &message);
 }
 
 /* --- merging */
@@ -118,7 +115,7 @@ static void policy_remove(struct node *node, uint32_t at)
 {
     struct node_history *history = &node->history;
 
-    (void)policy_write(node, history->policies[at], true);
+    node_replicated_remove(node, SUBSYSTEM_POLICIES, history->policies[at]);
     free(history->policies[at]);
     history->policies[at] = history->policies[--history->count];
 }
@@ -223,7 +220,7 @@ static void policy_publish(struct node *node, struct history_policy *policy,
 {
     (void)policy_join(node, policy, change);
     policy->has_new_mark = policy->has_new_read = false;
-    policy->saved_by = policy_write(node, policy, false);
+    (void)node_replicated_changed(node, SUBSYSTEM_POLICIES, policy, 0);
     policy_send_all(node, policy, HISTORY_TELL);
 }
 
@@ -235,16 +232,9 @@ static bool policy_is_forgotten(const struct node *node, const struct history_po
 
 void node_policies_load(struct node *node, struct slice key, struct slice body)
 {
-    struct history_policy stored, *policy;
-
     if (slice_equal(key, slice_text(NODE_SYS_FLOOR)) && body.size == 8) {
         node->history.floor_saved = bytes_load_u64(body.data);
         node_history_raise(node, node->history.floor_saved);
-    } else if (node->spaces && policy_decode(body, &stored) &&
-               ((policy = node_policy(node, policy_name(&stored))) ||
-                (policy = policy_add(node, policy_name(&stored))))) {
-        (void)policy_join(node, policy, &stored);
-        node_gc_recall_history(node);
     }
 }
 
@@ -257,12 +247,14 @@ static void policy_note_ack(struct history_policy *policy, uint64_t peer)
         policy->acks[policy->ack_count++] = peer;
 }
 
-void node_policies_message(struct node *node, uint64_t peer, const struct message_history *message)
+static void policy_merge(struct node *node, uint64_t peer, const struct message *received)
 {
+    const struct message_history *message = &received->history;
     struct history_policy theirs, *policy;
     bool was_on, is_new_loss;
 
-    if (!policy_decode(message->policy, &theirs) || policy_is_forgotten(node, &theirs))
+    if (!policy_decode(message->policy, &theirs) ||
+        (peer ? policy_is_forgotten(node, &theirs) : !node->spaces))
         return;
     policy = node_policy(node, policy_name(&theirs));
     if (!policy && !(policy = policy_add(node, policy_name(&theirs))))
@@ -271,11 +263,16 @@ void node_policies_message(struct node *node, uint64_t peer, const struct messag
     is_new_loss = theirs.lost > policy->lost &&
                   slice_equal(policy_name(policy), slice_text(HISTORY_LOSS_RECORD));
     if (policy_join(node, policy, &theirs))
-        policy->saved_by = policy_write(node, policy, false);
-    if (was_on != (policy->keep_ms > 0) || is_new_loss)
+        (void)node_replicated_changed(node, SUBSYSTEM_POLICIES, policy, 0);
+    if (peer == 0)
+        node_gc_recall_history(node);
+    else if (was_on != (policy->keep_ms > 0) || is_new_loss)
         policy_send_all(node, policy, HISTORY_TELL);
-    if (message->step == HISTORY_ASK && policy->saved_by == 0)
-        node_policy_tell(node, peer, policy, HISTORY_STORED);
+    if (message->step == HISTORY_ASK && node_replicated_is_saved(node, SUBSYSTEM_POLICIES)) {
+        struct message stored = policy_message(node, policy, HISTORY_STORED);
+
+        (void)node_send_plain(node, peer, &stored);
+    }
     if (message->step == HISTORY_STORED && theirs.keep_ms > 0 &&
         theirs.stopped == policy->stopped && theirs.confirmed == policy->confirmed)
         policy_note_ack(policy, peer);
@@ -368,7 +365,7 @@ bool node_policy_confirm(struct node *node, struct slice name)
 
     if (!policy || policy->keep_ms == 0)
         return true;
-    if (policy->saved_by == 0)
+    if (node_replicated_is_saved(node, SUBSYSTEM_POLICIES))
         policy_note_ack(policy, node->self);
     if (node_policy_is_complete(policy) && policy_has_quorums(node, policy))
         return true;
@@ -437,8 +434,8 @@ void node_snapshot_begin(struct node *node, struct node_task *task)
         status = node_policy_set(node, name, 0, 0);
     else if (policy ? policy->keep_ms == 0 : snapshot->step == SNAPSHOT_RENEW)
         status = STATUS_NO_HISTORY;
-    else if (snapshot->step == SNAPSHOT_OPEN && !node_clock_is_known(node))
-        status = STATUS_FUTURE; /* its clock may be ahead, and the replicas would follow it */
+    else if (node_clock_check(node, &task->op) != STATUS_OK)
+        status = STATUS_FUTURE;
     else if (snapshot->step == SNAPSHOT_OPEN &&
              crdt_stamp_ms(policy && node_policy_is_complete(policy)
                                ? policy->horizon
@@ -592,8 +589,6 @@ void node_policies_tick(struct node *node)
     for (uint32_t i = node->history.count; i-- > 0;) {
         struct history_policy *policy = node->history.policies[i];
 
-        if (policy->saved_by == UINT64_MAX)
-            policy->saved_by = policy_write(node, policy, false);
         policy_tick(node, policy);
         if (policy_is_forgotten(node, policy))
             policy_remove(node, i);
@@ -609,14 +604,28 @@ void node_policies_close(struct node *node)
     node->history.newest = NULL;
 }
 
-static void policies_linked(struct node *node, struct node_link *link)
+static const void *policy_at(const struct node *node, uint32_t index)
 {
-    node_policies_linked(node, link->peer);
+    return index < node->history.count ? node->history.policies[index] : NULL;
 }
+
+static struct message policy_entry(struct node *node, const void *policy, struct writer *name)
+{
+    write_slice(name, policy_name(policy));
+    return policy_message(node, policy, HISTORY_TELL);
+}
+
+static const struct replicated_list policy_list = {.prefix = "history/",
+                                                   .at = policy_at,
+                                                   .encode = policy_entry,
+                                                   .merge = policy_merge,
+                                                   .kind = MESSAGE_HISTORY,
+                                                   .body_at =
+                                                       offsetof(struct message, history.policy)};
 
 const struct node_subsystem node_policies_subsystem = {.close = node_policies_close,
                                                        .tick = node_policies_tick,
                                                        .sys_prefix = NODE_SYS_FLOOR,
                                                        .load = node_policies_load,
                                                        .rows_lost = node_policies_share_loss,
-                                                       .linked = policies_linked};
+                                                       .list = &policy_list};

@@ -29,7 +29,7 @@ enum status node_expel(struct node *node, const struct node_id *id)
     if (tokens_count(node->tokens) >= TOKENS_MAX)
         return STATUS_FULL;
     node_send_all(node, &message); /* first, or it would not hear of it */
-    node_tokens_received(node, &message.token);
+    node_replicated_receive(node, node->self, &message);
     node_expel_watch(node);
     return STATUS_OK;
 }

@@ -67,7 +67,7 @@ void node_invite_make(struct node *node, struct node_task *task)
     struct seal_ticket made = {.expires = node_wall_ms(node) + op->invite.ttl_ms,
                                .uses = (uint16_t)op->invite.uses};
 
-    if (!node_clock_require(node, task))
+    if (!node_clock_admits(node, task))
         return;
     if (task->is_cancelled) {
         node_task_end(node, task);

@@ -62,16 +62,10 @@ void node_invite_refused(struct node *node, uint64_t peer, enum status status);
 
 /* --- node_tokens.c */
 
-/* The bounds of the table are those of the struct. */
-void node_tokens_received(struct node *node, const struct message_token *message);
-/* A token was read at a start. */
-void node_tokens_row(struct node *node, struct slice body);
 /* A change of tokens is durable, or not: answers who asked for it. */
 void node_tokens_stored(struct node *node, struct node_task *task, enum status status);
 /* Lists, makes or revokes tokens, as an operator asks. */
 void node_tokens_begin(struct node *node, struct node_task *task);
-/* Sends what the brief list lacks, or has as not revoked. */
-void node_tokens_tell(struct node *node, uint64_t peer, struct slice brief);
 
 #define NODE_SEED_ADDRESSES_MAX 64 /* resolved seeds */
 

@@ -6,27 +6,17 @@
 
 #define TOKENS_AIR 24 /* places that stay free for what is made at several peers at once */
 
-/* Takes in what is news and writes it at once: no restart brings a revoked token back. OK: `task`
- * (0: none) hears of the commit; STALE, FULL; OVERLOAD: it is written later. */
+/* Takes in a change and writes it at once, so that no restart brings a revoked token back. OK:
+ * `task` (0: none) learns of the commit; STALE, FULL; OVERLOAD: it is written later. */
 static enum status tokens_take(struct node *node, const struct token *token, uint64_t task)
 {
-    struct store_row *row = effects_alloc(node->fx, sizeof(*row));
     enum status status = tokens_merge(node->tokens, token);
-    struct node_write *write = NULL;
 
     if (status != STATUS_OK)
         return status;
-    if (node->place)
-        node_lists_digest(node);
     node_trace(node, TRACE_TOKEN_CHANGED, token_id(token), token->is_revoked, 0);
-    node_token_persist(node, row, token);
-    if (node->phase == NODE_OPEN && !node->is_read_only)
-        write = node_write_start(node, row, 1);
-    if (write)
-        write->task = task;
-    else
-        node_persist_soon(node);
-    return write ? STATUS_OK : STATUS_OVERLOAD;
+    return node_replicated_changed(node, SUBSYSTEM_TOKENS, token, task) ? STATUS_OK
+                                                                        : STATUS_OVERLOAD;
 }
 
 /* Copies a text whose bound was checked, and returns its size. */
@@ -38,13 +28,15 @@ static uint8_t tokens_text(uint8_t *room, struct slice text)
     return (uint8_t)text.size;
 }
 
-void node_tokens_received(struct node *node, const struct message_token *message)
+static void tokens_received(struct node *node, uint64_t peer, const struct message *received)
 {
+    const struct message_token *message = &received->token;
     struct token token = {.scopes = message->scopes,
                           .made_ms = message->made_ms,
                           .expires_ms = message->expires_ms,
                           .is_revoked = message->is_revoked != 0};
 
+    (void)peer;
     if (message->hash.size != TOKEN_HASH_SIZE) {
         metric_add(&node->metrics, METRIC_DROP_MALFORMED, 1);
         return;
@@ -56,22 +48,79 @@ void node_tokens_received(struct node *node, const struct message_token *message
         node_expel_learned(node, token_id(&token));
 }
 
-/* --- the disk */
-
-void node_tokens_row(struct node *node, struct slice body)
+static struct message tokens_encode(struct node *node, const void *entry, struct writer *name)
 {
-    struct message message;
+    const struct token *token = entry;
 
-    if (wire_stream_decode(MESSAGE_TOKEN, body, &message) == STATUS_OK)
-        node_tokens_received(node, &message.token);
+    (void)node;
+    write_u64(name, token_id(token));
+    return (struct message){.kind = MESSAGE_TOKEN,
+                            .token = {.hash = slice_of(token->hash, TOKEN_HASH_SIZE),
+                                      .scopes = token->scopes,
+                                      .name = slice_of(token->name, token->name_size),
+                                      .prefix = slice_of(token->prefix, token->prefix_size),
+                                      .made_ms = token->made_ms,
+                                      .expires_ms = token->expires_ms,
+                                      .is_revoked = token->is_revoked}};
 }
+
+static const void *tokens_entry(const struct node *node, uint32_t index)
+{
+    return index < tokens_count(node->tokens) ? tokens_at(node->tokens, index) : NULL;
+}
+
+static uint64_t tokens_sum(const struct node *node)
+{
+    return tokens_digest(node->tokens);
+}
+
+/* Returns an id whose lowest bit is replaced by whether the token is revoked. */
+static uint64_t tokens_word(const struct token *token)
+{
+    return (token_id(token) & ~UINT64_C(1)) | token->is_revoked;
+}
+
+static struct slice tokens_brief(struct node *node)
+{
+    uint32_t count = tokens_count(node->tokens);
+    struct writer out = effects_writer(node->fx, 8u * count);
+
+    for (uint32_t i = 0; i < count; i++)
+        write_u64(&out, tokens_word(tokens_at(node->tokens, i)));
+    return writer_done(&out);
+}
+
+static bool tokens_brief_has(const struct node *node, const void *token, struct slice brief)
+{
+    (void)node;
+    for (struct reader in = reader_over(brief); reader_left(&in) >= 8;) {
+        uint64_t theirs = read_u64(&in);
+
+        if (theirs == tokens_word(token) || theirs == (token_id(token) | 1))
+            return true;
+    }
+    return false;
+}
+
+static const struct replicated_list tokens_replicated = {.prefix = "token/",
+                                                         .at = tokens_entry,
+                                                         .encode = tokens_encode,
+                                                         .merge = tokens_received,
+                                                         .digest = tokens_sum,
+                                                         .kind = MESSAGE_TOKEN,
+                                                         .brief_at =
+                                                             offsetof(struct message, table.tokens),
+                                                         .brief = tokens_brief,
+                                                         .is_in_brief = tokens_brief_has};
+
+const struct node_subsystem node_tokens_subsystem = {.list = &tokens_replicated};
 
 /* --- what an operator asks */
 
 /* A change holds at once, here and at everybody; it is answered when it is on this peer's disk. */
 static void tokens_change(struct node *node, struct node_task *task, const struct token *token)
 {
-    const struct message message = node_token_message(token);
+    const struct message message = node_replicated_message(node, SUBSYSTEM_TOKENS, token);
     enum status status = node->is_read_only ? STATUS_READ_ONLY : tokens_take(node, token, task->id);
 
     if (status == STATUS_OK)
@@ -111,7 +160,7 @@ static void tokens_add(struct node *node, struct node_task *task)
     char text[TOKEN_TEXT_SIZE];
 
     ensure(op->tokens.name.size <= TOKEN_NAME_MAX && op->tokens.prefix.size <= TOKEN_PREFIX_MAX);
-    if (op->tokens.ttl_ms > 0 && !node_clock_require(node, task))
+    if (!node_clock_admits(node, task))
         return;
     token.name_size = tokens_text(token.name, op->tokens.name);
     token.prefix_size = tokens_text(token.prefix, op->tokens.prefix);
@@ -157,30 +206,21 @@ static void tokens_list(struct node *node, struct node_task *task)
     node_task_end(node, task);
 }
 
+static void tokens_expired(struct node *node, struct node_task *task)
+{
+    node_tokens_stored(node, task, STATUS_DEADLINE);
+}
+
 void node_tokens_begin(struct node *node, struct node_task *task)
 {
+    static const struct task_handlers handlers = {.stored = node_tokens_stored,
+                                                  .expired = tokens_expired};
+
+    task->handlers = &handlers;
     if (task->op.tokens.step == TOKENS_CREATE)
         tokens_add(node, task);
     else if (task->op.tokens.step == TOKENS_REVOKE)
         tokens_revoke(node, task);
     else
         tokens_list(node, task);
-}
-
-void node_tokens_tell(struct node *node, uint64_t peer, struct slice brief)
-{
-    for (uint32_t i = 0; i < tokens_count(node->tokens); i++) {
-        const struct token *token = tokens_at(node->tokens, i);
-        const struct message message = node_token_message(token);
-        struct reader in = reader_over(brief);
-        bool is_known = false;
-
-        while (!is_known && reader_left(&in) >= 8) {
-            uint64_t theirs = read_u64(&in);
-
-            is_known = theirs == node_token_word(token) || theirs == (token_id(token) | 1);
-        }
-        if (!is_known)
-            (void)node_send_plain(node, peer, &message);
-    }
 }

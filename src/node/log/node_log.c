@@ -30,7 +30,7 @@ void node_log_resume(struct node *node, struct list *tasks, const struct node_ou
     while ((link = list_pop_front(&taken))) {
         struct node_task *task = list_entry(link, struct node_task, in_load);
 
-        node->handlers[task->kind].logged(node, task, outcome);
+        node_task_call(task, logged, node, task, outcome);
     }
 }
 

@@ -283,4 +283,12 @@ void node_log_distrust(struct node *node, struct node_log *log);
 /* Asks the other owners for their digests. */
 void node_log_compare(struct node *node, struct node_log *log);
 
+/* What a TASK_LOG is for (log/node_log_task.c). */
+struct task_log {
+    enum { LOG_LOAD_ROW, LOG_INSTALL_ROW, LOG_LOAD_TAIL } purpose;
+    uint64_t parent;        /* the sequencer's term, or the task that writes the tail */
+    uint64_t version, base; /* LOG_INSTALL_ROW: as in the entry */
+};
+#define LOG_TASK(task) TASK_STATE(task, struct task_log)
+
 #endif

@@ -92,7 +92,7 @@ static bool install_start_row(struct node *node, struct log_install *install,
     task->op.writer = item->writer;
     task->deadline = node->now + READ_US;
     task->may_use_reserve = true;
-    task->log = (struct task_log){LOG_INSTALL_ROW, install->task, item->version, item->base};
+    *LOG_TASK(task) = (struct task_log){LOG_INSTALL_ROW, install->task, item->version, item->base};
     install->in_flight++;
     list_push_back(&install->loading, &task->in_named);
     node_task_hash(node, task);
@@ -190,7 +190,7 @@ void node_log_installs_close(struct node *node)
 
 void node_log_item_done(struct node *node, struct node_task *task, enum status status)
 {
-    struct log_install *install = install_find(node, task->log.parent);
+    struct log_install *install = install_find(node, LOG_TASK(task)->parent);
 
     node_retain_stored(node, task, status);
     node_task_end(node, task);
@@ -211,7 +211,7 @@ static struct slice item_patch(struct node *node, const struct node_task *task, 
         object->value_count > 0) {
         object->values[0] = object->values[object->value_count - 1];
         object->entries[0] = (struct crdt_entry){
-            .actor = CRDT_ORDER_ACTOR, .seen = task->log.base, .value_count = 1};
+            .actor = CRDT_ORDER_ACTOR, .seen = LOG_TASK(task)->base, .value_count = 1};
         object->entry_count = object->value_count = 1;
         object->gone_count = 0;
         base = blob_slice(bare = node_object_blob(object));
@@ -231,8 +231,9 @@ static struct slice item_from_quorum(struct node *node, const struct node_task *
 
     if (crdt_object_decode(shown, &node->object_b) != STATUS_OK)
         return SLICE_NONE;
-    return crdt_order_version(&node->object_b) == task->log.base ? item_patch(node, task, shown)
-                                                                 : shown;
+    return crdt_order_version(&node->object_b) == LOG_TASK(task)->base
+               ? item_patch(node, task, shown)
+               : shown;
 }
 
 void node_log_item_loaded(struct node *node, struct node_task *task, enum status status,
@@ -256,21 +257,21 @@ void node_log_item_loaded(struct node *node, struct node_task *task, enum status
         node_log_item_done(node, task, STATUS_RECOVERING);
         return;
     }
-    if (task->log.base != 0 && version < task->log.version) {
-        if (version != task->log.base && !task->object) {
+    if (LOG_TASK(task)->base != 0 && version < LOG_TASK(task)->version) {
+        if (version != LOG_TASK(task)->base && !task->object) {
             node_log_read_quorum(node, task, status, row);
             return;
         }
-        next =
-            version == task->log.base ? item_patch(node, task, row) : item_from_quorum(node, task);
-    } else if (task->log.base != 0) {
+        next = version == LOG_TASK(task)->base ? item_patch(node, task, row)
+                                               : item_from_quorum(node, task);
+    } else if (LOG_TASK(task)->base != 0) {
         next = row;
     }
     if (crdt_object_decode(next, theirs) != STATUS_OK || (next.size == 0 && !task->object)) {
         node_log_item_done(node, task, STATUS_BAD);
         return;
     }
-    if (version > task->log.version && task->log.base == 0)
+    if (version > LOG_TASK(task)->version && LOG_TASK(task)->base == 0)
         node_retain_copy(node, task, next, ours);
     if (version >= crdt_order_version(theirs)) {
         if (!store_pending_get(node->pending, row_key) || status != STATUS_OK) {
@@ -287,7 +288,7 @@ void node_log_item_loaded(struct node *node, struct node_task *task, enum status
     if (status != STATUS_OK)
         node_log_item_done(node, task, status);
     else
-        install_run(node, install_find(node, task->log.parent));
+        install_run(node, install_find(node, LOG_TASK(task)->parent));
 }
 
 /* --- the stored tail */
@@ -378,7 +379,7 @@ static void tail_load(struct node *node, struct slice ns)
         return;
     log->is_reading = true;
     task->hash_prefix = prefix;
-    task->log.purpose = LOG_LOAD_TAIL;
+    LOG_TASK(task)->purpose = LOG_LOAD_TAIL;
     node_task_load(node, task);
 }
 

@@ -394,12 +394,10 @@ void node_log_names_loaded(struct node *node, struct node_read *read, const stru
         walk_take(node, walk, &event->loaded.rows[i]);
     if (walk && !walk->is_failed && !is_last && walk->rows < WALK_ROWS_MAX &&
         walk->live < walk->limit + (walk->mode != WALK_PAGE)) {
-        struct blob *behind = node_key_behind(last);
-        struct store_range range = walk_range(walk, blob_slice(behind));
+        struct store_range range = walk_range(walk, node_key_after(node, last));
 
         node_read_page(node, read, &range);
         walk->read = read->ticket;
-        blob_drop(&behind);
         return;
     }
     node_read_end(node, read);

@@ -116,7 +116,7 @@ static void row_load(struct node *node, struct node_log *log, uint64_t hash_pref
     log->loads++;
     task->hash_prefix = hash_prefix;
     task->deadline = node->now + LOAD_US;
-    task->log = (struct task_log){.purpose = LOG_LOAD_ROW, .parent = log->term};
+    *LOG_TASK(task) = (struct task_log){.purpose = LOG_LOAD_ROW, .parent = log->term};
     node_task_load(node, task);
 }
 
@@ -158,14 +158,15 @@ void node_log_await_row(struct node *node, struct node_log *log, struct node_tas
     if (log->missed)
         list_push_back(&log->missed->waiters, &task->in_load);
     else
-        node->handlers[task->kind].logged(node, task, &outcome);
+        node_task_call(task, logged, node, task, &outcome);
 }
 
 void node_log_row_loaded(struct node *node, struct node_task *task, enum status status,
                          struct slice value)
 {
     struct node_log *log = node_log_find(node, task->op.ns);
-    struct log_row *row = log->term == task->log.parent ? map_get(&log->rows, task->op.key) : NULL;
+    struct log_row *row =
+        log->term == LOG_TASK(task)->parent ? map_get(&log->rows, task->op.key) : NULL;
     struct list waiters;
 
     log->loads--;

@@ -12,7 +12,7 @@ uint32_t node_log_window(const struct node *node)
 static void task_read(struct node *node, struct node_task *task, enum status status,
                       struct slice row)
 {
-    if (task->log.purpose == LOG_LOAD_ROW) {
+    if (LOG_TASK(task)->purpose == LOG_LOAD_ROW) {
         node_log_row_loaded(node, task, status, row);
     } else if (status != STATUS_OK) {
         node_log_item_done(node, task, status);
@@ -46,9 +46,9 @@ void node_log_read_quorum(struct node *node, struct node_task *task, enum status
 void node_log_loaded(struct node *node, struct node_task *task, enum status status,
                      struct slice row)
 {
-    if (task->log.purpose == LOG_INSTALL_ROW)
+    if (LOG_TASK(task)->purpose == LOG_INSTALL_ROW)
         node_log_item_loaded(node, task, status, row);
-    else if (task->log.purpose == LOG_LOAD_TAIL)
+    else if (LOG_TASK(task)->purpose == LOG_LOAD_TAIL)
         node_log_tail_loaded(node, task, status, row);
     else if ((status == STATUS_OK || status == STATUS_MISSING) &&
              node_log_trusts(node, node_log_find(node, task->op.ns), task->hash_prefix) &&

@@ -183,8 +183,7 @@ void node_drop_loaded(struct node *node, struct node_read *read, const struct ev
 static void drop_read(struct node *node, struct node_handoff *handoff, uint32_t rows)
 {
     struct node_handoffs *handoffs = node->state.handoffs;
-    uint8_t bounds[16], room[STORE_KEY_SIZE_MAX + 1];
-    struct writer after = writer_over(room, sizeof(room));
+    uint8_t bounds[16];
     struct store_range range = node_partition_rows(node, handoff->partition, bounds);
     struct node_read *read;
 
@@ -192,11 +191,8 @@ static void drop_read(struct node *node, struct node_handoff *handoff, uint32_t 
     range.bytes_max = DROP_BYTES_MAX;
     range.is_passing = true;
     handoff->is_resumed = handoffs->drop_after && handoffs->drop_after_token == handoff->token;
-    if (handoff->is_resumed) {
-        write_slice(&after, blob_slice(handoffs->drop_after));
-        write_u8(&after, 0);
-        range.from = writer_done(&after);
-    }
+    if (handoff->is_resumed)
+        range.from = node_key_after(node, blob_slice(handoffs->drop_after));
     read = node_read_start(node, node_drop_loaded, &range);
     if (!read)
         return;

@@ -107,14 +107,11 @@ static enum forget_wait forget_check(struct node *node, uint64_t subject)
     return FORGET_ACKS;
 }
 
-/* Tells whether a peer said yes to our present question; we do. */
 bool node_forget_agrees(struct node *node, uint64_t id8, unsigned kind)
 {
-    struct node_peer *peer = id8 == node->self ? NULL : node_peer(node, id8);
-
     ensure(kind <= FORGET_DONE);
-    return id8 == node->self ||
-           (peer && peer->forget_round[kind] == node->state.forget->asks[kind].round);
+    return node_poll_agrees(node, id8, POLL_FORGET_MAY + kind,
+                            node->state.forget->asks[kind].round);
 }
 
 static bool forget_may(struct node *node, uint64_t id8)
@@ -172,13 +169,10 @@ void node_forget_ask(struct node *node, unsigned kind, uint64_t subject)
         asked->began = node->now;
     }
     ask.forget_ask.round = asked->round;
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        uint64_t id8 = id_prefix(&place_at(node->place, i)->id);
-
-        if ((place_at(node->place, i)->state != PLACE_OUT || is_ownerless) &&
-            !node_forget_agrees(node, id8, kind) && node_peer_is_reachable(node, id8))
+    node_each_peer (node, TO_PLACED, id8)
+        if ((place_find(node->place, id8)->state != PLACE_OUT || is_ownerless) &&
+            !node_forget_agrees(node, id8, kind))
             (void)node_send_plain(node, id8, &ask);
-    }
 }
 
 /* Promises to agree to nothing else for a while. The promise is new if the peer has died again,
@@ -220,13 +214,12 @@ void node_forget_asked(struct node *node, uint64_t peer, const struct message_fo
 void node_forget_acked(struct node *node, uint64_t peer, const struct message_forget_ack *ack)
 {
     const struct node_forget_ask *asked = &node->state.forget->asks[ack->kind];
-    struct node_peer *known = node_peer(node, peer);
 
-    if (!node->place || !known || ack->subject != asked->subject || ack->layout != asked->layout ||
+    if (!node->place || ack->subject != asked->subject || ack->layout != asked->layout ||
         asked->layout != place_layout(node->place) ||
         (ack->round != 0 && ack->round != asked->round))
         return;
-    known->forget_round[ack->kind] = asked->round;
+    node_poll_heard(node, peer, POLL_FORGET_MAY + ack->kind, asked->round);
     node_wake(node, SUBSYSTEM_LOOP, node->now);
     node_wake(node, SUBSYSTEM_MOVE, node->now);
 }

@@ -84,7 +84,7 @@ struct node_sequence {
     } gaps[SEQUENCE_GAPS_MAX];
 };
 
-/* A question under way; who said yes is in node_peer.forget_round. */
+/* A poll that is running. */
 enum { FORGET_MAY, FORGET_DONE }; /* FORGET_ASK.kind */
 struct node_forget_ask {
     uint64_t subject, layout;

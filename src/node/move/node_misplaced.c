@@ -23,12 +23,11 @@
 #include "txn.h"
 
 #define TICK_US INSTANT_MS(100)
-#define PAUSE_US INSTANT_MS(5)    /* between pages: clients first */
-#define AGAIN_US INSTANT_S(1)     /* after a sweep that left something */
-#define CARRY_US INSTANT_S(5)     /* for one row */
-#define PAGE_BYTES_MAX (1u << 20) /* of rows read at once */
-#define MOVING_SHARE 32u          /* a move may use this fraction of all tasks */
-#define CARRIES_MAX 32u           /* rows of a page on their way at once */
+#define PAUSE_US INSTANT_MS(5) /* between pages: clients first */
+#define AGAIN_US INSTANT_S(1)  /* after a sweep that left something */
+#define CARRY_US INSTANT_S(5)  /* for one row */
+#define MOVING_SHARE 32u       /* a move may use this fraction of all tasks */
+#define CARRIES_MAX 32u        /* rows of a page on their way at once */
 
 /* Tells whether what we hold may be older than what the others have forgotten. */
 static bool misplaced_is_old(const struct node *node)
@@ -64,10 +63,15 @@ void node_misplaced_wake(struct node *node)
 }
 
 /* The clients of a moving namespace are waiting, so its sweep does not pause. */
+static uint64_t misplaced_pause(struct node *node)
+{
+    return node_space_is_moving(node, SLICE_NONE) ? 0 : PAUSE_US;
+}
+
 static void misplaced_continue(struct node *node)
 {
-    node_wake(node, SUBSYSTEM_MISPLACED,
-              node->now + (node_space_is_moving(node, SLICE_NONE) ? 0 : PAUSE_US));
+    node_walk_resume(node, &node->state.misplaced->walk, misplaced_pause(node));
+    node_wake(node, SUBSYSTEM_MISPLACED, node->now + misplaced_pause(node));
 }
 
 /* --- one row */
@@ -224,49 +228,17 @@ static bool misplaced_row(struct node *node, const struct store_row *row)
            node_misplaced_carry(node, row->key, body, 0);
 }
 
-void node_misplaced_loaded(struct node *node, struct node_read *read, const struct event *event)
+static bool misplaced_may_work(struct node *node)
 {
-    struct node_misplaced *misplaced = node->state.misplaced;
-    enum status status = event->loaded.status;
-    uint32_t at = 0;
-
-    misplaced->is_reading = false;
-    if (misplaced->is_sweeping && read->request == misplaced->serial) {
-        while (at < event->loaded.count && misplaced_row(node, &event->loaded.rows[at]))
-            at++;
-        if (at > 0) {
-            blob_drop(&misplaced->after);
-            misplaced->after = blob_keep(event->loaded.rows[at - 1].key);
-        }
-        misplaced->is_failed |= status != STATUS_OK && status != STATUS_END;
-        misplaced->is_at_end = at == event->loaded.count && status != STATUS_OK;
-    }
-    node_read_end(node, read);
-    misplaced_continue(node);
+    return node->phase == NODE_OPEN && node->state.misplaced->open == 0 && !node->is_read_only &&
+           node_space_move_awaits(node) == 0 && pool_used(&node->tasks) <= node->tasks.capacity / 4;
 }
 
-static void misplaced_read(struct node *node)
+static void misplaced_walked(struct node *node, enum status status)
 {
-    struct node_misplaced *misplaced = node->state.misplaced;
-    uint8_t room[STORE_KEY_SIZE_MAX + 1];
-    struct writer after = writer_over(room, sizeof(room));
-    struct store_range range = {.family = STORE_OBJ,
-                                .rows_max = SCAN_ROWS_MAX,
-                                .bytes_max = PAGE_BYTES_MAX,
-                                .is_passing = true};
-    struct node_read *read;
-
-    ensure(!misplaced->is_reading && misplaced->is_sweeping);
-    if (misplaced->after) {
-        write_slice(&after, blob_slice(misplaced->after));
-        write_u8(&after, 0); /* the smallest row key behind it */
-        range.from = writer_done(&after);
-    }
-    read = node_read_start(node, node_misplaced_loaded, &range);
-    if (!read)
-        return;
-    read->request = misplaced->serial;
-    misplaced->is_reading = true;
+    node->state.misplaced->is_failed |= status != STATUS_END;
+    node_walk_stop(node, &node->state.misplaced->walk);
+    misplaced_continue(node);
 }
 
 /* Tells whether a commit that was begun before the change will bring one more. */
@@ -284,19 +256,24 @@ static bool misplaced_is_coming(struct node *node)
 
 static void misplaced_begin(struct node *node)
 {
+    static const struct walk_kind kind = {.family = STORE_OBJ,
+                                          .row = misplaced_row,
+                                          .end = misplaced_walked,
+                                          .may_read = misplaced_may_work,
+                                          .pause = misplaced_pause};
     struct node_misplaced *misplaced = node->state.misplaced;
 
-    misplaced->is_due = misplaced->is_failed = misplaced->is_at_end = false;
+    misplaced->is_due = misplaced->is_failed = false;
     misplaced->is_sweeping = true;
     misplaced->serial++;
-    blob_drop(&misplaced->after);
+    node_walk_start(node, &misplaced->walk, &kind, WALK_ALL, 0);
 }
 
 static void misplaced_finish(struct node *node)
 {
     struct node_misplaced *misplaced = node->state.misplaced;
 
-    ensure(misplaced->open == 0 && misplaced->is_at_end);
+    ensure(misplaced->open == 0);
     misplaced->is_sweeping = false;
     misplaced->is_due |= misplaced->is_failed || misplaced_is_coming(node);
     if (misplaced->is_due)
@@ -333,13 +310,10 @@ void node_misplaced_tick(struct node *node)
     }
     if (misplaced_is_old(node)) /* what nobody wants is not offered to anybody either */
         node->state.handoffs->rest_until = node->now + 4 * TICK_US;
-    if (!misplaced->is_reading && misplaced->open == 0 && !node->is_read_only &&
-        node_space_move_awaits(node) == 0 && pool_used(&node->tasks) <= node->tasks.capacity / 4) {
+    if (misplaced_may_work(node)) {
         if (misplaced->is_due)
             misplaced_begin(node);
-        if (!misplaced->is_at_end)
-            misplaced_read(node);
-        else
+        else if (!misplaced->walk.is_running)
             misplaced_finish(node);
         next =
             node->now +
@@ -355,7 +329,7 @@ bool node_misplaced_is_swept(const struct node *node)
 
 static void misplaced_free(struct node *node)
 {
-    blob_drop(&node->state.misplaced->after);
+    node_walk_stop(node, &node->state.misplaced->walk);
 }
 
 static void misplaced_row_stored(struct node *node, const struct node_write *write,

@@ -197,8 +197,6 @@ void node_misplaced_wake(struct node *node);
 void node_misplaced_ended(struct node *node, struct node_task *child, enum status status);
 void node_misplaced_reloaded(struct node *node, struct node_task *child, enum status status,
                              struct slice object);
-/* A page of rows was read to look for misplaced rows. */
-void node_misplaced_loaded(struct node *node, struct node_read *read, const struct event *event);
 /* Goes on looking for misplaced rows. */
 void node_misplaced_tick(struct node *node);
 /* Returns an unreachable peer for which the moving namespaces are waiting, or 0. */

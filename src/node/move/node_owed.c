@@ -116,7 +116,7 @@ void node_owed_tick(struct node *node)
                           .hand_ask = {.layout = place_layout(node->place), .round = owed->round}};
 
     if (!owed->is_asking || node_layout_is_new(node) || owed->is_changed ||
-        !node_all_said(node, SAID_OWED, owed->round, &ask, &owed->ask_at))
+        !node_poll_all(node, POLL_OWED, owed->round, &ask, &owed->ask_at))
         return;
     memset(owed->partitions, 0, sizeof(owed->partitions));
     node->awaits_handoff = owed->is_asking = false;
@@ -142,11 +142,9 @@ static bool owed_is_left(struct node *node, uint64_t peer)
 void node_owed_message(struct node *node, uint64_t peer, const struct message *message)
 {
     struct message none = {.kind = MESSAGE_HAND_NONE};
-    struct node_peer *known = node_peer(node, peer);
 
     if (message->kind == MESSAGE_HAND_NONE) {
-        if (known)
-            known->said[SAID_OWED] = message->hand_none.round;
+        node_poll_heard(node, peer, POLL_OWED, message->hand_none.round);
         return;
     }
     if (!node->sync || !node_is_counted(node))

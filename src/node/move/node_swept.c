@@ -38,18 +38,16 @@ bool node_classes_are_settled(struct node *node)
 
     if (version == 0)
         return true;
-    return node_all_said(node, SAID_SWEPT, version, &ask, &node->state.misplaced->ask_at) &&
+    return node_poll_all(node, POLL_SWEPT, version, &ask, &node->state.misplaced->ask_at) &&
            node_misplaced_is_clean(node);
 }
 
 void node_classes_message(struct node *node, uint64_t peer, const struct message *message)
 {
     struct message swept = {.kind = MESSAGE_SWEPT, .swept = {.version = node->classes}};
-    struct node_peer *known = node_peer(node, peer);
 
     if (message->kind == MESSAGE_SWEPT) {
-        if (known)
-            known->said[SAID_SWEPT] = message->swept.version;
+        node_poll_heard(node, peer, POLL_SWEPT, message->swept.version);
     } else if (message->swept_ask.version != swept.swept.version) {
         node_table_soon(node, peer);
     } else if (node->phase == NODE_OPEN && node_misplaced_is_clean(node)) {

@@ -14,8 +14,7 @@ _Static_assert(GIVE_BYTES_MAX + GIVE_NAMES_MAX + 64u <= FRAME_BODY_MAX,
 
 void node_leaf_list(struct node *node, const struct sync_output *ask)
 {
-    uint8_t bounds[16], room[STORE_KEY_SIZE_MAX + 1];
-    struct writer after = writer_over(room, sizeof(room));
+    uint8_t bounds[16];
     struct store_range range = node_partition_rows(node, ask->partition, bounds);
     struct node_read *read;
     uint32_t rows;
@@ -25,11 +24,8 @@ void node_leaf_list(struct node *node, const struct sync_output *ask)
     range.is_passing = ask->is_bulk || rows <= SYNC_FETCH_MAX;
     range.rows_max = ask->is_bulk ? SYNC_FETCH_MAX : SCAN_ROWS_MAX;
     range.bytes_max = LEAF_BYTES_MAX;
-    if (ask->after.size && ask->after.size <= STORE_KEY_SIZE_MAX) {
-        write_slice(&after, ask->after);
-        write_u8(&after, 0);
-        range.from = writer_done(&after);
-    }
+    if (ask->after.size && ask->after.size <= STORE_KEY_SIZE_MAX)
+        range.from = node_key_after(node, ask->after);
     read = node_read_start(node, node_leaf_loaded, &range);
     if (!read) {
         struct sync_page none = {.status = STATUS_OVERLOAD, .is_last = true};

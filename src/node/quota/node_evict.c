@@ -158,7 +158,7 @@ static bool evict_read(struct node *node, struct evictor *evictor, uint32_t at, 
     until[range.until.size - 1]++;
     if (passed.size > 0)
         from[range.from.size++] = 1; /* its elements continue with 0 */
-    read = node_reads_are_few(node) ? node_read_start(node, node_quota_loaded, &range) : NULL;
+    read = node_reads_are_few(node) ? node_read_start(node, node_evict_loaded, &range) : NULL;
     if (!read)
         return false;
     read->request = at;
@@ -179,15 +179,17 @@ static void evict_skip(struct node *node, struct evictor *evictor, uint32_t at, 
     node_evict_wake(node, evictor);
 }
 
-void node_evict_loaded(struct node *node, uint64_t read_id, uint32_t at, const struct event *event)
+void node_evict_loaded(struct node *node, struct node_read *read, const struct event *event)
 {
-    struct evictor *evictor = evict_owner(node, read_id, at);
+    uint32_t at = (uint32_t)read->request;
+    struct evictor *evictor = evict_owner(node, read->ticket, at);
     const struct store_row *row = event->loaded.rows;
     struct crdt_object *object = &node->object_a;
     struct crdt_order order;
     struct slice ns, name;
     uint64_t prefix;
 
+    node_read_end(node, read);
     if (!evictor)
         return;
     if (event->loaded.status == STATUS_END && event->loaded.count == 0) {

@@ -159,6 +159,6 @@ void node_evict_report(const struct node *node, struct evictor *evictor, struct 
 /* Starts the evictions that are due. */
 void node_evict_tick(struct node *node, struct node_quota *quota);
 /* Continues the eviction in slot `at` whose row has been read, if there is such an eviction. */
-void node_evict_loaded(struct node *node, uint64_t read_id, uint32_t at, const struct event *event);
+void node_evict_loaded(struct node *node, struct node_read *read, const struct event *event);
 
 #endif

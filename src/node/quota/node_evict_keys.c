@@ -127,7 +127,7 @@ void node_evict_refill(struct node *node, struct evictor *evictor)
     struct evict_index *index = &evictor->index;
     uint32_t candidates = 0;
 
-    if (!evictor->is_partial || quotas->is_due || quotas->is_running)
+    if (!evictor->is_partial || quotas->is_due || quotas->walk.is_running)
         return;
     for (uint32_t i = 0; i < index->capacity && candidates <= index->count / 16; i++)
         candidates += index->slots[i].state == EVICT_ALLOWED &&
@@ -139,5 +139,5 @@ void node_evict_refill(struct node *node, struct evictor *evictor)
     memset(evictor->pinned, 0, place_partition_max(node->place) * sizeof(*evictor->pinned));
     evictor->is_partial = false;
     quotas->is_due = true;
-    quotas->partition = (uint32_t)prng_below(&node->prng, place_partition_max(node->place));
+    quotas->walk.partition = (uint32_t)prng_below(&node->prng, place_partition_max(node->place));
 }

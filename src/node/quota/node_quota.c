@@ -121,7 +121,7 @@ void node_quota_reset(struct node *node)
     for (uint32_t i = 0; i < quotas->count; i++)
         quota_free(&quotas->items[i]);
     node_wake(node, SUBSYSTEM_QUOTAS, INSTANT_NEVER);
-    blob_drop(&quotas->cursor);
+    node_walk_stop(node, &quotas->walk);
     free(quotas);
     node->state.quotas = NULL;
 }
@@ -146,10 +146,7 @@ void node_quota_tick(struct node *node)
         return;
     node_quota_count(node);
     node_quota_sum(node);
-    node_wake(node, SUBSYSTEM_QUOTAS,
-              quotas->is_running && !quotas->is_reading
-                  ? instant_min(quotas->page_at, quotas->sum_at)
-                  : quotas->sum_at);
+    node_wake(node, SUBSYSTEM_QUOTAS, quotas->sum_at);
     for (uint32_t i = 0; i < quotas->count; i++)
         if (quotas->items[i].evictor)
             node_evict_tick(node, &quotas->items[i]);

@@ -50,15 +50,8 @@ struct node_quotas {
     uint64_t basis;                /* what `ours` follows from; 0: it is to be made */
     uint8_t ours[QUOTA_BITS_SIZE]; /* partitions this peer speaks for */
     /* node_quota_count.c */
-    instant page_at;             /* next page */
-    bool is_due;                 /* a namespace was added: all is counted */
-    bool is_running, is_reading; /* `partition` is being counted; a page is on its way */
-    bool is_changed;             /* a row was committed that the page may show or not */
-    uint8_t tries;               /* pages read in vain for that reason */
-    uint32_t partition;
-    uint64_t page; /* ticket of the last read */
-    instant asked;
-    struct blob *cursor; /* owned: the first row key of the next page; NULL: the first */
+    bool is_due; /* a namespace was added: all is counted */
+    struct node_walk walk;
     uint8_t wanted[QUOTA_BITS_SIZE]; /* partitions to count */
 };
 
@@ -96,8 +89,6 @@ void node_quota_stored(struct node *node, const struct node_write *write, struct
 void node_quota_collected(struct node *node, const struct node_collected *collected);
 /* node_quota_recount has a partition counted again: a row in it is damaged. */
 void node_quota_recount(struct node *node, uint32_t partition);
-/* A page of rows to count was read. */
-void node_quota_loaded(struct node *node, struct node_read *read, const struct event *event);
 
 /* --- node_quota_sum.c */
 

@@ -1,19 +1,10 @@
 /* node_quota_count.c: how many bytes this peer holds of each namespace with a quota, partition by
  * partition. Commits keep the numbers up. They begin with a count of the rows that are there: after
  * a start, and when a namespace gets a quota. Pages are read behind client work, of partitions that
- * hold anything, and nobody waits for the end: until then this peer tells no number.
- *
- *   rows up to `cursor` are counted   |   rows behind it will be
- *       commits change what was found |   commits are seen by the pages to come
- *
- * What is on its way to the disk while a page is read may show in it or not. Such a page is read
- * again, a few times; a row that is written all the time may then be counted as it was just before.
- */
+ * hold anything, and nobody waits for the end: until then this peer tells no number. */
 #include "node_quota_impl.h"
 
-#define COUNT_AGAIN_US INSTANT_MS(10) /* no room for a read */
-#define COUNT_ERROR_US INSTANT_S(1)   /* the disk refused a page */
-#define COUNT_TRIES 8u
+#define COUNT_ERROR_US INSTANT_S(1) /* the disk refused a page */
 
 /* A namespace that evicts counts neither tombstones nor the versions that a backup retains.
  * Eviction cannot remove those, and would empty the namespace while garbage collection pauses. */
@@ -25,19 +16,16 @@ static size_t count_bytes(const struct node_quota *quota, struct slice row_key, 
 
 /* --- what commits change */
 
-static void count_change(struct node *node, struct node_quota *quota, const struct quota_row *row)
+static void count_change(struct node *node, struct node_quota *quota, const struct quota_row *row,
+                         const struct node_write *write)
 {
     struct node_quotas *quotas = node->state.quotas;
 
     node_quota_change(quotas, quota, row->partition, (uint64_t)row->after - row->before);
     if (quota->evictor)
         node_evict_changed(node, quota, row);
-    if (!quotas->is_running || row->partition != quotas->partition)
-        return;
-    if (quotas->cursor && slice_compare(row->key, blob_slice(quotas->cursor)) < 0)
+    if (node_walk_commit(&quotas->walk, row->partition, row->key, write))
         quota->found += (uint64_t)row->after - row->before;
-    else
-        quotas->is_changed = true;
 }
 
 void node_quota_stored(struct node *node, const struct node_write *write, struct slice row_key,
@@ -51,7 +39,7 @@ void node_quota_stored(struct node *node, const struct node_write *write, struct
         return;
     row.before = count_bytes(quota, row_key, write->had_bytes, write->was_dead);
     row.after = write->is_delete ? 0 : count_bytes(quota, row_key, write->bytes, write->is_dead);
-    count_change(node, quota, &row);
+    count_change(node, quota, &row, write);
 }
 
 void node_quota_collected(struct node *node, const struct node_collected *collected)
@@ -62,7 +50,7 @@ void node_quota_collected(struct node *node, const struct node_collected *collec
     if (!quota || collected->status != STATUS_OK)
         return;
     row.before = count_bytes(quota, row.key, collected->bytes, collected->is_dead);
-    count_change(node, quota, &row);
+    count_change(node, quota, &row, NULL);
 }
 
 void node_quota_recount(struct node *node, uint32_t partition)
@@ -73,37 +61,16 @@ void node_quota_recount(struct node *node, uint32_t partition)
 
 /* --- a partition */
 
-static void count_begin(struct node_quotas *quotas, uint32_t partition)
-{
-    ensure(!quotas->is_running && !quotas->cursor);
-    quotas->wanted[partition / 8] &= (uint8_t) ~(1u << partition % 8);
-    quotas->partition = partition;
-    quotas->is_running = true;
-    for (uint32_t i = 0; i < quotas->count; i++)
-        quotas->items[i].found = 0;
-}
-
-static void count_end(struct node_quotas *quotas)
-{
-    ensure(quotas->is_running && !quotas->is_reading);
-    for (uint32_t i = 0; i < quotas->count; i++) {
-        struct node_quota *quota = &quotas->items[i];
-
-        node_quota_change(quotas, quota, quotas->partition,
-                          quota->found - quota->bytes[quotas->partition]);
-    }
-    quotas->is_running = false;
-    blob_drop(&quotas->cursor);
-}
-
 /* Counts everything that is there: the partitions that hold a row. */
 static void count_all(struct node *node)
 {
     struct node_quotas *quotas = node->state.quotas;
     uint32_t partitions = place_partition_max(node->place);
 
-    quotas->is_due = quotas->is_running = quotas->is_reading = false;
-    blob_drop(&quotas->cursor);
+    if (quotas->walk.is_running)
+        node_quota_recount(node, quotas->walk.partition);
+    quotas->is_due = false;
+    node_walk_stop(node, &quotas->walk);
     for (uint32_t i = 0; i < quotas->count; i++)
         if (!quotas->items[i].is_counted) {
             memset(quotas->items[i].bytes, 0, partitions * sizeof(uint64_t));
@@ -130,119 +97,67 @@ static void count_is_over(struct node *node)
     }
 }
 
-/* --- a page */
-
-static void count_page(struct node *node)
+static void count_noted(struct node *node, struct slice row_key, const struct walk_note *note)
 {
-    struct node_quotas *quotas = node->state.quotas;
-    struct node_read *read =
-        node_read_counted(node, node_quota_loaded, quotas->partition, quotas->cursor);
+    struct node_quota *quota = node_quota_of_row(node, row_key);
 
-    ensure(quotas->is_running && !quotas->is_reading);
-    quotas->page_at = node->now + COUNT_AGAIN_US;
-    if (!read)
-        return;
-    quotas->page = read->ticket;
-    quotas->asked = node->now;
-    quotas->is_reading = true;
-    quotas->is_changed = false;
+    if (quota)
+        quota->found += count_bytes(quota, row_key, note->bytes, note->is_dead);
 }
 
-/* Goes on with the count, if there is something to count. */
+/* A namespace that evicts also indexes the key. */
+static bool count_row(struct node *node, const struct store_row *stored)
+{
+    struct node_quota *quota = node_quota_of_row(node, stored->key);
+    const struct node_walk *walk = &node->state.quotas->walk;
+    struct crdt_object *object = &node->object_a;
+    struct quota_row row = {.key = stored->key, .partition = walk->partition};
+    bool is_valid = quota && quota->evictor && node_row_decode(stored, object);
+
+    if (!quota)
+        return true;
+    row.after = count_bytes(quota, row.key, row.key.size + stored->value.size,
+                            is_valid && crdt_object_is_dead(object, 0));
+    if (is_valid && row.after > 0)
+        node_evict_found(node, quota->evictor, &row, object);
+    if (!node_walk_is_noted(walk, row.key))
+        quota->found += row.after;
+    return true;
+}
+
+static void count_end(struct node *node, enum status status)
+{
+    struct node_quotas *quotas = node->state.quotas;
+    uint32_t partition = quotas->walk.partition;
+
+    if (status != STATUS_END) {
+        node_walk_resume(node, &quotas->walk, COUNT_ERROR_US);
+        return;
+    }
+    for (struct node_quota *quota = quotas->items; quota < quotas->items + quotas->count; quota++)
+        node_quota_change(quotas, quota, partition, quota->found - quota->bytes[partition]);
+    node_wake(node, SUBSYSTEM_QUOTAS, node->now);
+}
+
 void node_quota_count(struct node *node)
 {
+    static const struct walk_kind kind = {
+        .family = STORE_OBJ, .row = count_row, .end = count_end, .noted = count_noted};
     struct node_quotas *quotas = node->state.quotas;
     uint32_t partitions = place_partition_max(node->place);
 
     if (quotas->is_due)
         count_all(node);
-    if (quotas->is_reading || node->now < quotas->page_at)
-        return;
-    for (uint32_t i = 0; !quotas->is_running && i < partitions; i++) {
-        uint32_t p = (quotas->partition + i) % partitions;
+    for (uint32_t i = 0; !quotas->walk.is_running && i < partitions; i++) {
+        uint32_t p = (quotas->walk.partition + i) % partitions;
 
-        if (quotas->wanted[p / 8] >> p % 8 & 1)
-            count_begin(quotas, p);
+        if (!(quotas->wanted[p / 8] >> p % 8 & 1))
+            continue;
+        quotas->wanted[p / 8] &= (uint8_t) ~(1u << p % 8);
+        for (uint32_t k = 0; k < quotas->count; k++)
+            quotas->items[k].found = 0;
+        node_walk_start(node, &quotas->walk, &kind, p, 0);
     }
-    if (quotas->is_running)
-        count_page(node);
-    else
+    if (!quotas->walk.is_running)
         count_is_over(node);
-}
-
-/* Tells whether a page may show a row before or after its commit. */
-static bool count_is_unsure(const struct node *node)
-{
-    bool is_unsure = node->state.quotas->is_changed;
-
-    for (uint32_t i = 0; pool_used(&node->writes) > 0 && i < node->writes.capacity; i++) {
-        const struct node_write *write = pool_at(&node->writes, i);
-
-        is_unsure |=
-            write->ticket && write->is_object && write->partition == node->state.quotas->partition;
-    }
-    return is_unsure;
-}
-
-/* Returns the bytes that a stored row adds to a namespace that evicts, and indexes its key. */
-static size_t count_for_eviction(struct node *node, struct node_quota *quota,
-                                 const struct store_row *stored)
-{
-    struct crdt_object *object = &node->object_a;
-    struct quota_row row = {.key = stored->key, .partition = node->state.quotas->partition};
-    bool is_valid = node_row_decode(stored, object);
-
-    row.after = count_bytes(quota, row.key, row.key.size + stored->value.size,
-                            is_valid && crdt_object_is_dead(object, 0));
-    if (is_valid && row.after > 0)
-        node_evict_found(node, quota->evictor, &row, object);
-    return row.after;
-}
-
-static void count_rows(struct node *node, const struct event *event)
-{
-    struct node_quotas *quotas = node->state.quotas;
-    uint32_t count = event->loaded.count;
-
-    for (uint32_t i = 0; i < count; i++) {
-        const struct store_row *row = &event->loaded.rows[i];
-        struct node_quota *quota = node_quota_of_row(node, row->key);
-
-        if (quota && quota->evictor)
-            quota->found += count_for_eviction(node, quota, row);
-        else if (quota)
-            quota->found += row->key.size + row->value.size;
-    }
-    if (count > 0) {
-        blob_drop(&quotas->cursor);
-        quotas->cursor = node_key_behind(event->loaded.rows[count - 1].key);
-    }
-    if (event->loaded.status == STATUS_END)
-        count_end(quotas);
-}
-
-void node_quota_loaded(struct node *node, struct node_read *read, const struct event *event)
-{
-    struct node_quotas *quotas = node->state.quotas;
-    bool is_ours = quotas && quotas->is_reading && read->ticket == quotas->page;
-    enum status status = event->loaded.status;
-    uint64_t read_id = read->ticket;
-    uint32_t victim = (uint32_t)read->request;
-
-    node_read_end(node, read);
-    if (!is_ours) {
-        node_evict_loaded(node, read_id, victim, event);
-        return;
-    }
-    quotas->is_reading = false;
-    quotas->page_at = node->now + node_count_pause(node, quotas->asked, event);
-    if (status != STATUS_OK && status != STATUS_END) {
-        quotas->page_at = node->now + COUNT_ERROR_US;
-    } else if (count_is_unsure(node) && quotas->tries < COUNT_TRIES) {
-        quotas->tries++;
-    } else {
-        quotas->tries = 0;
-        count_rows(node, event);
-    }
-    node_wake_by(node, SUBSYSTEM_QUOTAS, quotas->page_at);
 }

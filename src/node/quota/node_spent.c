@@ -156,17 +156,15 @@ static void spent_send_changes(struct node *node)
 {
     uint64_t version = node->state.spent ? node->state.spent->version : 0;
 
-    for (uint32_t i = 0; version > 0 && i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
-        uint64_t id8 = id_prefix(&view->id);
-        struct node_peer *peer = id8 == node->self ? NULL : node_peer(node, id8);
+    node_each_peer (node, TO_LIVE, id8) {
+        struct node_peer *peer = version > 0 ? node_peer(node, id8) : NULL;
 
-        if (!peer || view->rank >= RANK_DEAD || peer->cache_acked == version ||
+        if (!peer || peer->cache_acked == version ||
             (peer->cache_sent == version && node->now < peer->cache_resend_at))
             continue;
         peer->cache_sent = version;
         peer->cache_resend_at = node->now + RESEND_US;
-        spent_send_backlog(node, peer->id8, node->state.spent->changed, peer->cache_acked);
+        spent_send_backlog(node, id8, node->state.spent->changed, peer->cache_acked);
     }
     spent_send_cells(node);
 }

@@ -16,8 +16,7 @@
 
 #define NODE_SYS_SUMS "sums/"       /* names of rows of `sys` (node_sums.c) */
 #define NODE_SYS_SIZES "sums/sizes" /* of namespaces (node_sizes.c) */
-#define NODE_NOTED_MAX 64 /* rows committed while one page is read; more: it is read again */
-#define NODE_QUARANTINED_MAX 1024 /* damaged rows known by name; more: in recovery */
+#define NODE_QUARANTINED_MAX 1024   /* damaged rows known by name; more: in recovery */
 
 /* A row in quarantine (node_quarantine.c). */
 struct node_quarantined {
@@ -36,44 +35,24 @@ struct node_quarantine {
     uint32_t tasks; /* under way */
 };
 
-/* A row that was committed while a page of its partition was being read. */
-struct node_counted {
-    struct blob *row_key;
-    struct hash16 fingerprint;
-    uint64_t ticket; /* of the write it is the row before; 0: of one that was committed */
-    bool is_dead, is_split;
-    size_t bytes;  /* 0: nothing lives in it */
-    uint64_t gone; /* its crdt_object_gone */
+/* node_scrub.c */
+struct node_scrub {
+    struct node_walk walk;
+    instant until;       /* the cycle is to end by then */
+    instant verified_at; /* when the last whole cycle or count ended; else that of the opening */
 };
 
 /* The one partition whose sum is being counted, and those that wait (node_recount.c). */
 struct node_recount {
-    bool is_running, is_reading;
-    bool is_stale; /* more was committed during the page than is noted */
-    uint32_t partition, generation;
-    instant asked;       /* when for the page */
-    struct blob *cursor; /* rows below it are counted; NULL: none */
-    uint32_t dead;       /* of those counted: nothing live in them */
-    uint32_t split;      /* same: siblings */
+    struct node_walk walk;
+    uint32_t dead;  /* of those counted: nothing live in them */
+    uint32_t split; /* same: siblings */
     uint64_t bytes;
-    struct node_counted noted[NODE_NOTED_MAX];
-    uint32_t noted_count;
     uint8_t unknown[PARTITION_MAP_SIZE]; /* not counted since the store was opened */
     uint8_t wanted[PARTITION_MAP_SIZE];
     uint32_t next;  /* no partition below it is wanted */
     bool is_saved;  /* the checkpoint is being written */
     uint32_t pages; /* of the checkpoint that were found good (node_sums.c) */
-};
-
-/* Where the scrubber is (node_scrub.c). */
-struct node_scrub {
-    bool is_reading;
-    unsigned family; /* of those it walks through */
-    uint32_t pages;  /* of this cycle */
-    uint32_t generation;
-    struct blob *next;   /* key to go on from; NULL: the beginning of the family */
-    instant until;       /* the cycle is to end by then */
-    instant verified_at; /* when the last whole cycle or count ended; else that of the opening */
 };
 
 #endif

@@ -1,12 +1,7 @@
 /* node_recount.c: the sum of a partition counted from its rows. Sums are kept up by commits, each
  * taking the old fingerprint out and putting the new one in. Two things break that: nobody knows
  * any more what the fingerprint of a damaged row was; and a process that died left no sums behind
- * (node_sums.c). So partitions are counted, one after the other, while they are written to:
- *
- *   rows up to `cursor` are counted  |  rows behind it will be
- *       commits change the count     |  commits are seen by the pages to come
- *
- * What is committed while a page is being read may show in it or not: node_recount_page.c.
+ * (node_sums.c). So partitions are counted one after the other, while they are written to.
  *
  * Until every partition is counted after an opening this peer serves, but compares itself with
  * nobody, collects nothing, hands over nothing and finishes no move: node_is_counted. */
@@ -14,7 +9,7 @@
 #include "quota/node_quota.h"
 #include "gc/node_gc.h"
 
-#define RECOUNT_AGAIN_US INSTANT_MS(10) /* no room for a read */
+#define RECOUNT_AGAIN_US INSTANT_MS(10) /* garbage collection is deleting rows there */
 #define RECOUNT_ERROR_US INSTANT_S(1)   /* the disk refused a page */
 
 static void recount_wait(struct node *node, uint64_t delay)
@@ -28,13 +23,13 @@ void node_recount_want(struct node *node, uint32_t partition)
     node->state.recount->wanted[partition / 8] |= (uint8_t)(1u << partition % 8);
     if (partition < node->state.recount->next)
         node->state.recount->next = partition;
-    if (!node->state.recount->is_running)
+    if (!node->state.recount->walk.is_running)
         recount_wait(node, 0);
 }
 
 bool node_recount_is_running(const struct node *node, uint32_t partition)
 {
-    return node->state.recount->is_running && node->state.recount->partition == partition;
+    return node->state.recount->walk.is_running && node->state.recount->walk.partition == partition;
 }
 
 bool node_recount_is_due(const struct node *node, uint32_t partition)
@@ -55,16 +50,12 @@ void node_recount_reset(struct node *node)
 {
     struct node_recount *recount = node->state.recount;
 
-    node_recount_unnote(recount);
+    node_walk_stop(node, &recount->walk);
     node_quota_reset(node);
     node_conflicts_reset(node);
-    recount->is_reading = false;
     memset(recount->wanted, 0, sizeof(recount->wanted));
     memset(node->state.recount->unknown, 0, sizeof(node->state.recount->unknown));
     node->unknown_count = recount->pages = 0;
-    recount->is_running = false;
-    recount->generation++;
-    blob_drop(&recount->cursor);
     node_wake(node, SUBSYSTEM_RECOUNT, INSTANT_NEVER);
 }
 
@@ -83,49 +74,59 @@ void node_recount_all(struct node *node)
     node_quota_follow(node);
 }
 
-static void recount_page(struct node *node)
-{
-    struct node_recount *recount = node->state.recount;
-    struct node_read *read =
-        node_read_counted(node, node_recount_loaded, recount->partition, recount->cursor);
+/* --- rows */
 
-    ensure(node->state.recount->is_running && !node->state.recount->is_reading);
-    if (!read) {
-        recount_wait(node, RECOUNT_AGAIN_US);
-        return;
-    }
-    read->request = recount->generation;
-    node_recount_unnote(recount);
-    recount->is_reading = true;
-    recount->asked = node->now;
+/* The size of a row before a write, and after it. */
+static struct node_row_size recount_before(const struct node_write *write)
+{
+    return (struct node_row_size){write->was_dead ? 0 : write->had_bytes, write->had_gone};
 }
 
-void node_recount_tick(struct node *node)
+static struct node_row_size recount_after(const struct node_write *write)
+{
+    return (struct node_row_size){write->is_delete || write->is_dead ? 0 : write->bytes,
+                                  write->gone};
+}
+
+static void recount_add(struct node *node, struct slice row_key, const struct walk_note *row)
+{
+    static const struct hash16 none;
+
+    sync_count_change(node->sync, &none, &row->fingerprint);
+    node->state.recount->dead += row->is_dead;
+    node->state.recount->split += row->is_split;
+    if (node_sizes_lack(node, node->state.recount->walk.partition))
+        node_sizes_row(node, row_key, (struct node_row_size){0},
+                       (struct node_row_size){row->is_dead ? 0 : row->bytes, row->gone});
+}
+
+static bool recount_row(struct node *node, const struct store_row *row)
 {
     struct node_recount *recount = node->state.recount;
+    struct crdt_object *object = &node->object_a;
+    struct walk_note found = {.bytes = row->key.size + row->value.size};
 
-    if (node->phase != NODE_OPEN || !node->place || recount->is_reading)
-        return;
-    for (; !recount->is_running && recount->next < place_partition_max(node->place);
-         recount->next++) {
-        uint32_t p = recount->next;
-
-        if (!(recount->wanted[p / 8] >> p % 8 & 1))
-            continue;
-        if (node_gc_is_dropping(node, p)) {
-            recount_wait(node, RECOUNT_AGAIN_US);
-            return;
-        }
-        recount->wanted[p / 8] &= (uint8_t) ~(1u << p % 8);
-        recount->partition = p;
-        recount->is_running = true;
-        recount->dead = recount->split = 0;
-        recount->bytes = 0;
-        sync_count_begin(node->sync);
+    recount->bytes += found.bytes;
+    if (node_walk_is_noted(&recount->walk, row->key))
+        return true;
+    if (!node_row_decode(row, object)) {
+        node_row_quarantine(node, row->key);
+        return true;
     }
-    if (recount->is_running)
-        recount_page(node);
+    found.fingerprint = crdt_object_fingerprint(node->founding.hash_seed, row->key, object);
+    found.is_dead = crdt_object_is_dead(object, 0);
+    found.is_split = node_object_has_conflict(object);
+    found.gone = crdt_object_gone(object);
+    if (found.is_split)
+        node_conflicts_note(node, row->key, row->value);
+    recount_add(node, row->key, &found);
+    node_gc_note(node, recount->walk.partition, object);
+    node_call_hooks(row_scanned, node, row->key, object);
+    node_call_hooks(row_counted, node, row->key, object);
+    return true;
 }
+
+/* --- partitions */
 
 /* The last one: from now on this peer takes part in everything. */
 static void recount_complete(struct node *node)
@@ -138,10 +139,9 @@ static void recount_complete(struct node *node)
 static void recount_end(struct node *node)
 {
     struct node_recount *recount = node->state.recount;
-    uint32_t p = recount->partition, before, after;
+    uint32_t p = recount->walk.partition, before, after;
     bool was_unknown = node_recount_is_unknown(node, p);
 
-    ensure(recount->is_running && !recount->is_reading);
     ensure(node->unknown_count >= was_unknown);
     (void)sync_fingerprint(node->sync, p, &before);
     sync_count_end(node->sync, p);
@@ -152,50 +152,54 @@ static void recount_end(struct node *node)
     node->siblings += was_unknown ? recount->split : 0;
     node->state.recount->unknown[p / 8] &= (uint8_t) ~(1u << p % 8);
     node->unknown_count -= was_unknown;
-    recount->is_running = false;
-    blob_drop(&recount->cursor);
     node_sizes_counted(node, p);
     node_trace(node, TRACE_RECOUNTED, p, before, after);
     if (was_unknown && node->unknown_count == 0)
         recount_complete(node);
 }
 
-/* The engine refused a page. False: it is opened again, or asked again. */
-static bool recount_refused(struct node *node, enum status status)
+static void recount_walked(struct node *node, enum status status)
 {
+    struct node_walk *walk = &node->state.recount->walk;
+
     if (status == STATUS_CORRUPT && node_store_damaged(node))
-        return false;
-    if (status != STATUS_CORRUPT) {
-        recount_wait(node, RECOUNT_ERROR_US);
-        return false;
+        return; /* the store is opened again */
+    if (status == STATUS_CORRUPT) {
+        node_lack_damaged(node);
+        metric_add(&node->metrics, METRIC_STORE_CORRUPT, 1);
+        node_walk_stop(node, walk);
+    } else if (status != STATUS_END) {
+        node_walk_resume(node, walk, RECOUNT_ERROR_US);
+        return;
     }
-    node_lack_damaged(node);
-    metric_add(&node->metrics, METRIC_STORE_CORRUPT, 1);
-    return true;
+    recount_end(node);
+    recount_wait(node, 0);
 }
 
-void node_recount_loaded(struct node *node, struct node_read *read, const struct event *event)
+static void recount_next(struct node *node)
 {
+    static const struct walk_kind kind = {
+        .family = STORE_OBJ, .row = recount_row, .end = recount_walked, .noted = recount_add};
     struct node_recount *recount = node->state.recount;
-    enum status status = event->loaded.status;
-    bool is_ours = recount->is_running && read->request == recount->generation;
 
-    node_read_end(node, read);
-    if (!is_ours)
+    if (node->phase != NODE_OPEN || !node->place)
         return;
-    recount->is_reading = false;
-    if (status != STATUS_OK && status != STATUS_END && !recount_refused(node, status))
-        return;
-    node_recount_note_writes(node);
-    if (recount->is_stale) {
-        recount_wait(node, 0);
-        return;
+    for (; !recount->walk.is_running && recount->next < place_partition_max(node->place);
+         recount->next++) {
+        uint32_t p = recount->next;
+
+        if (!(recount->wanted[p / 8] >> p % 8 & 1))
+            continue;
+        if (node_gc_is_dropping(node, p)) {
+            recount_wait(node, RECOUNT_AGAIN_US);
+            return;
+        }
+        recount->wanted[p / 8] &= (uint8_t) ~(1u << p % 8);
+        recount->dead = recount->split = 0;
+        recount->bytes = 0;
+        sync_count_begin(node->sync);
+        node_walk_start(node, &recount->walk, &kind, p, 0);
     }
-    node_recount_rows(node, event);
-    node_recount_unnote(recount);
-    if (status != STATUS_OK)
-        recount_end(node);
-    recount_wait(node, node_count_pause(node, recount->asked, event));
 }
 
 bool node_recount_is_unknown(const struct node *node, uint32_t partition)
@@ -224,9 +228,20 @@ static void recount_totals(struct node *node, const struct node_write *done)
 static void recount_row_stored(struct node *node, const struct node_write *write,
                                struct slice row_key, enum status status)
 {
+    struct node_recount *recount = node->state.recount;
+    bool is_passed;
+
     if (status != STATUS_OK || !node->sync)
         return;
-    node_recount_stored(node, write, row_key);
+    is_passed = node_walk_commit(&recount->walk, write->partition, row_key, write);
+    node_sizes_expired(node, row_key, recount_before(write), recount_after(write));
+    if (is_passed || !node_sizes_lack(node, write->partition))
+        node_sizes_row(node, row_key, recount_before(write), recount_after(write));
+    if (is_passed) {
+        sync_count_change(node->sync, &write->before, &write->after);
+        recount->dead += (uint32_t)write->is_dead - write->was_dead;
+        recount->split += (uint32_t)write->is_split - write->was_split;
+    }
     if (!node_recount_is_unknown(node, write->partition))
         recount_totals(node, write);
 }
@@ -253,7 +268,7 @@ const struct node_subsystem node_recount_subsystem = {.state_size = sizeof(struc
                                                       .founded = recount_founded,
                                                       .booted = recount_booted,
                                                       .close = node_recount_reset,
-                                                      .timer = node_recount_tick,
+                                                      .timer = recount_next,
                                                       .sys_prefix = NODE_SYS_SUMS,
                                                       .load = node_sums_row,
                                                       .row_stored = recount_row_stored,

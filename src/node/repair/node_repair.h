@@ -56,15 +56,8 @@ bool node_recount_is_running(const struct node *node, uint32_t partition);
 void node_recount_reset(struct node *node);
 /* Nothing is known of the rows that are there. */
 void node_recount_all(struct node *node);
-/* Goes on, or begins with the next partition that was asked for. */
-void node_recount_tick(struct node *node);
-/* A page of rows to count was read. */
-void node_recount_loaded(struct node *node, struct node_read *read, const struct event *event);
 
 /* --- node_recount_page.c */
-
-/* A row of the partition is on the disk now. */
-void node_recount_stored(struct node *node, const struct node_write *write, struct slice row_key);
 
 /* --- node_scrub.c */
 
@@ -73,12 +66,8 @@ uint64_t node_scrub_age_s(const struct node *node);
 /* The store is open. Nobody knows what time did to the rows: their age is that of this opening,
  * until a cycle has ended or all were counted. */
 void node_scrub_start(struct node *node);
-/* Reads on. */
-void node_scrub_tick(struct node *node);
 /* An index row is lost and given empty, or such as nothing writes. */
 void node_index_corrupt(struct node *node, const struct store_row *corrupt);
-/* What was read: looks whether it is sound. */
-void node_scrub_loaded(struct node *node, struct node_read *read, const struct event *event);
 
 /* --- node_sizes.c */
 

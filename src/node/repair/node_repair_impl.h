@@ -11,11 +11,6 @@ void node_conflicts_reset(struct node *node);
 /* node_recount.c */
 void node_recount(struct node *node, uint32_t partition);
 
-/* node_recount_page.c */
-void node_recount_unnote(struct node_recount *recount);
-void node_recount_note_writes(struct node *node);
-void node_recount_rows(struct node *node, const struct event *event);
-
 /* node_sizes.c */
 /* node_sizes_lack tells whether a partition is not counted yet, node_sizes_counted that it is. */
 bool node_sizes_lack(const struct node *node, uint32_t partition);

@@ -14,15 +14,14 @@
 #define SCRUB_MAX_US INSTANT_S(3600)
 #define SCRUB_BUSY_US INSTANT_MS(100) /* while clients are many */
 
-static const enum store_family scrub_families[] = {STORE_OBJ, STORE_IDX, STORE_SYS};
-#define SCRUB_FAMILIES (sizeof(scrub_families) / sizeof(scrub_families[0]))
+#define SCRUB_FAMILIES 3u
 
 /* When the next page is due: what is left of the cycle over the pages that are left. */
 static uint64_t scrub_delay(struct node *node)
 {
     const struct node_scrub *scrub = node->state.scrub;
     uint64_t pages = 2 * node->keys / SCRUB_ROWS + SCRUB_FAMILIES + 1;
-    uint64_t left = pages > scrub->pages ? pages - scrub->pages : 1;
+    uint64_t left = pages > scrub->walk.pages ? pages - scrub->walk.pages : 1;
     uint64_t time = scrub->until > node->now ? scrub->until - node->now : 0;
     uint64_t delay = time / left;
 
@@ -33,63 +32,11 @@ static uint64_t scrub_delay(struct node *node)
     return delay < SCRUB_MAX_US ? delay : SCRUB_MAX_US;
 }
 
-static void scrub_wait(struct node *node)
-{
-    node_wake(node, SUBSYSTEM_SCRUB, node->now + scrub_delay(node));
-}
-
-static void scrub_from(struct node *node, unsigned family)
-{
-    ensure(family < SCRUB_FAMILIES);
-    node->state.scrub->family = family;
-    blob_drop(&node->state.scrub->next);
-}
-
 uint64_t node_scrub_age_s(const struct node *node)
 {
     return node->state.scrub->verified_at > 0
                ? (node->now - node->state.scrub->verified_at) / 1000000u
                : 0;
-}
-
-void node_scrub_start(struct node *node)
-{
-    struct node_scrub *scrub = node->state.scrub;
-
-    scrub->generation++;
-    scrub->is_reading = false;
-    scrub->pages = 0;
-    scrub->verified_at = node->now;
-    scrub_from(node, 0);
-    if (node->config.scrub_period_s == 0)
-        return;
-    scrub->until = node->now + INSTANT_S((uint64_t)node->config.scrub_period_s);
-    scrub_wait(node);
-}
-
-void node_scrub_tick(struct node *node)
-{
-    struct node_scrub *scrub = node->state.scrub;
-    enum store_family family = scrub_families[scrub->family];
-    struct store_range range = {.family = family,
-                                .is_joined = family == STORE_IDX,
-                                .is_paired = family == STORE_OBJ,
-                                .from = scrub->next ? blob_slice(scrub->next) : SLICE_NONE,
-                                .rows_max = SCRUB_ROWS,
-                                .bytes_max = SCRUB_BYTES,
-                                .is_passing = true,
-                                .drops_caches = family == STORE_SYS && !scrub->next};
-    struct node_read *read;
-
-    if (node->phase != NODE_OPEN || scrub->is_reading)
-        return; /* goes on when the store is open, or the page has come */
-    read = node->sync ? node_read_start(node, node_scrub_loaded, &range) : NULL;
-    if (!read) {
-        scrub_wait(node);
-        return;
-    }
-    read->request = scrub->generation;
-    scrub->is_reading = true;
 }
 
 /* --- rows */
@@ -142,7 +89,7 @@ static void scrub_sys(struct node *node, const struct store_row *row)
 }
 
 /* Of index rows only the damaged are given, the others as the objects behind them. */
-static void scrub_row(struct node *node, const struct store_row *row)
+static bool scrub_row(struct node *node, const struct store_row *row)
 {
     if (row->family == STORE_OBJ)
         scrub_object(node, row);
@@ -150,67 +97,57 @@ static void scrub_row(struct node *node, const struct store_row *row)
         node_index_corrupt(node, row);
     else
         scrub_sys(node, row);
+    metric_add(&node->metrics, METRIC_SCRUB_ROWS, 1);
+    return true;
 }
 
-/* --- pages */
+/* --- cycles */
 
-static void scrub_cycle(struct node *node)
+static bool scrub_may_read(struct node *node)
 {
-    struct node_scrub *scrub = node->state.scrub;
-
-    scrub->verified_at = node->now;
-    node_trace(node, TRACE_SCRUBBED, scrub->pages, 0, 0);
-    scrub->until = node->now + INSTANT_S((uint64_t)node->config.scrub_period_s);
-    scrub->pages = 0;
-    scrub_from(node, 0);
+    return node->phase == NODE_OPEN && node->sync;
 }
 
-/* The next page begins behind the last row of this one. */
-static void scrub_go_on(struct node *node, const struct store_row *last)
-{
-    struct node_scrub *scrub = node->state.scrub;
-    enum store_family family = scrub_families[scrub->family];
-    struct slice key = last->key;
+static void scrub_end(struct node *node, enum status status);
 
-    if (family == STORE_IDX && last->family == STORE_OBJ)
-        key = store_key_listed(key);
-    else if (family == STORE_OBJ && last->family == STORE_IDX)
-        key = last[-1].key; /* a lost index row comes behind its object */
-    blob_drop(&scrub->next);
-    scrub->next = node_key_behind(key);
-}
-
-void node_scrub_loaded(struct node *node, struct node_read *read, const struct event *event)
-{
-    struct node_scrub *scrub = node->state.scrub;
-    enum status status = event->loaded.status;
-    bool is_ours = read->request == scrub->generation;
-
-    node_read_end(node, read);
-    if (!is_ours)
-        return;
-    scrub->is_reading = false;
-    scrub->pages++;
-    for (uint32_t i = 0; i < event->loaded.count; i++)
-        scrub_row(node, &event->loaded.rows[i]);
-    metric_add(&node->metrics, METRIC_SCRUB_ROWS, event->loaded.count);
-    if (status == STATUS_OK && event->loaded.count > 0)
-        scrub_go_on(node, &event->loaded.rows[event->loaded.count - 1]);
-    if (status == STATUS_END) {
-        if (scrub->family + 1 < SCRUB_FAMILIES)
-            scrub_from(node, scrub->family + 1);
-        else
-            scrub_cycle(node);
+#define SCRUB_WALK(of)                                                                             \
+    {                                                                                              \
+        .family = (of), .rows_max = SCRUB_ROWS, .bytes_max = SCRUB_BYTES, .is_checking = true,     \
+        .row = scrub_row, .end = scrub_end, .may_read = scrub_may_read, .pause = scrub_delay       \
     }
-    scrub_wait(node);
+static const struct walk_kind scrub_walks[SCRUB_FAMILIES] = {
+    SCRUB_WALK(STORE_OBJ), SCRUB_WALK(STORE_IDX), SCRUB_WALK(STORE_SYS)};
+
+void node_scrub_start(struct node *node)
+{
+    struct node_scrub *scrub = node->state.scrub;
+
+    node_walk_stop(node, &scrub->walk);
+    scrub->walk.pages = 0;
+    scrub->verified_at = node->now;
+    scrub->until = node->now + INSTANT_S((uint64_t)node->config.scrub_period_s);
+    if (node->config.scrub_period_s > 0)
+        node_walk_start(node, &scrub->walk, scrub_walks, WALK_ALL, scrub_delay(node));
+}
+
+static void scrub_end(struct node *node, enum status status)
+{
+    struct node_walk *walk = &node->state.scrub->walk;
+
+    if (status != STATUS_END) {
+        node_walk_resume(node, walk, scrub_delay(node));
+    } else if (walk->kind + 1 < scrub_walks + SCRUB_FAMILIES) {
+        node_walk_start(node, walk, walk->kind + 1, WALK_ALL, 0);
+    } else {
+        node_trace(node, TRACE_SCRUBBED, walk->pages, 0, 0);
+        node_scrub_start(node);
+    }
 }
 
 static void scrub_close(struct node *node)
 {
-    blob_drop(&node->state.scrub->next);
+    node_walk_stop(node, &node->state.scrub->walk);
 }
 
-const struct node_subsystem node_scrub_subsystem = {.state_size = sizeof(struct node_scrub),
-                                                    .booted = node_scrub_start,
-                                                    .close = scrub_close,
-                                                    .timer = node_scrub_tick};
+const struct node_subsystem node_scrub_subsystem = {
+    .state_size = sizeof(struct node_scrub), .booted = node_scrub_start, .close = scrub_close};

@@ -85,7 +85,7 @@ bool node_sums_are_whole(struct node *node)
 static bool sums_are_sound(const struct node *node)
 {
     const struct node_recount *recount = node->state.recount;
-    bool is_any = recount->is_running;
+    bool is_any = recount->walk.is_running;
 
     for (uint32_t i = 0; i < sizeof(recount->wanted); i++)
         is_any |= recount->wanted[i] != 0;

@@ -13,20 +13,6 @@
 static const struct node_outcome OUTCOME_CONTESTED = {
     .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN, .is_final = true};
 
-/* A wrong clock would make the value expire at once or give its version a wrong time, and the write
- * may be applied even if it fails. A write without history that needs no other peer goes ahead,
- * unless there is evidence against the clock. */
-static bool coord_may_misdate(struct node *node, const struct node_task *task)
-{
-    bool is_dated = node->history.on_count > 0 && node_history_is_set(node, task->op.ns) &&
-                    node_op_is_write(&task->op) && !node_op_is_direct(&task->op);
-    bool expires = task->op.kv.ttl_ms > 0 && /* a chunk has the longest time to live */
-                   (task->op.kv.ttl_ms != CRDT_EXPIRES_MAX || task->op.kv.expires_ms > 0);
-
-    return !task->coord.is_written && (is_dated || expires) && !node_clock_is_known(node) &&
-           (is_dated || node_clock_is_suspect(node) || !node_space_needs_one(node, &task->op));
-}
-
 /* Returns whether a write must first read the values that it replaces, because this replica may
  * lack the latest. Other PUTs replace them afterwards (coord_writes_again). Under last-writer-wins
  * that is too late: a value that has lost looks the same as one that a client has deleted. */
@@ -50,7 +36,8 @@ void node_coord_begin(struct node *node, struct node_task *task)
         node_space_require_quorum(node, &task->op); /* as the session's reads of all elements do */
     if (task->kind != TASK_RECORD && !node_op_is_direct(&task->op))
         node_evict_note_use(node, &task->op);
-    if (coord_may_misdate(node, task)) {
+    if (!task->coord.is_written && task->op.kind != OP_GET &&
+        node_clock_check(node, &task->op) != STATUS_OK) {
         node_task_fail(node, task, STATUS_UNREACHABLE);
         return;
     }
@@ -388,7 +375,7 @@ void node_coord_done(struct node *node, struct node_task *task, const struct quo
         return;
     }
     if (task->step == STEP_WRITE && done->status == STATUS_OK && task->op.kv.returns_value)
-        outcome.object = blob_slice(task->counted ? task->counted : task->object);
+        outcome.object = blob_slice(task->coord.counted ? task->coord.counted : task->object);
     outcome.is_created =
         task->step == STEP_WRITE && task->coord.is_created; /* also of what was gone */
     outcome.is_unchanged = task->coord.is_unchanged;

@@ -235,7 +235,7 @@ static bool idempotency_is_left(struct node *node, const struct node_record *cla
 static bool idempotency_is_stale(const struct node *node, const struct node_task *task,
                                  const struct idempotency_view *view)
 {
-    return view->other.dot.stamp > 0 && task->waits > 0 &&
+    return view->other.dot.stamp > 0 && task->retry.waits > 0 &&
            crdt_stamp_ms(view->other_dot.stamp) + node->config.request_timeout_ms +
                    IDEMPOTENCY_STALL_MS <
                node_wall_ms(node);
@@ -247,10 +247,10 @@ static void idempotency_wait(struct node *node, struct node_task *task, uint64_t
                    (holder == node->self || node_peer_is_reachable(node, holder));
     uint64_t pause;
 
-    node_trace(node, TRACE_ONCE_WAITS, task->hash_prefix, task->waits, 0);
-    if (task->waits < 4)
-        task->waits++;
-    pause = IDEMPOTENCY_WAIT_MIN << (task->waits - 1);
+    node_trace(node, TRACE_ONCE_WAITS, task->hash_prefix, task->retry.waits, 0);
+    if (task->retry.waits < 4)
+        task->retry.waits++;
+    pause = IDEMPOTENCY_WAIT_MIN << (task->retry.waits - 1);
     if (is_busy && node->now + 2 * pause >= task->deadline)
         node_task_fail(node, task, STATUS_BUSY); /* a timeout would blame the replicas */
     else

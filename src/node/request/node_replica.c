@@ -107,8 +107,8 @@ static void replica_put(struct node *node, uint64_t peer, uint64_t request,
     task->may_use_reserve = put->reserve;
     task->dated = put->dated;
     task->op.writer = put->writer;
-    task->is_fallback = is_fallback;
-    task->sequenced = (struct sequenced){put->sequenced_by, put->sequenced_kind};
+    task->replica.is_fallback = is_fallback;
+    task->replica.sequenced = (struct sequenced){put->sequenced_by, put->sequenced_kind};
     node_task_hash(node, task);
     node_task_load(node, task);
 }
@@ -134,7 +134,7 @@ static void replica_get(struct node *node, uint64_t peer, uint64_t request,
     }
     task->origin = peer;
     task->request = request;
-    task->digest = get->digest;
+    task->replica.digest = get->digest;
     node_task_load(node, task);
 }
 
@@ -170,7 +170,7 @@ void node_replica_show(struct node *node, struct node_task *task, enum status st
         crdt_object_clear(ours);
     if (status == STATUS_OK || status == STATUS_MISSING) {
         digest = crdt_object_digest(ours);
-        if (memcmp(&digest, &task->digest, sizeof(digest)) == 0)
+        if (memcmp(&digest, &task->replica.digest, sizeof(digest)) == 0)
             status = STATUS_NOT_MODIFIED;
     }
     struct replica_copy copy = {.object = status == STATUS_OK ? object : SLICE_NONE,
@@ -184,9 +184,9 @@ void node_replica_show(struct node *node, struct node_task *task, enum status st
 void node_replica_stored(struct node *node, struct node_task *task, enum status status)
 {
     ensure(!node_task_runs(task));
-    if (task->kind == TASK_PUT && task->is_fallback && status == STATUS_OK)
+    if (task->kind == TASK_PUT && task->replica.is_fallback && status == STATUS_OK)
         node_sloppy_took(node, task);
-    if (task->kind == TASK_PUT && status == STATUS_OK && task->has_siblings)
+    if (task->kind == TASK_PUT && status == STATUS_OK && task->replica.has_siblings)
         replica_ack_alone(node, task->origin, task->request,
                           (struct message_put_ack){.siblings = 1});
     else if (task->kind == TASK_PUT)
@@ -211,7 +211,7 @@ static void replica_note_siblings(const struct node *node, struct node_task *tas
 {
     if (task->kind != TASK_PUT || task->request == 0 || task->origin == node->self)
         return;
-    task->has_siblings =
+    task->replica.has_siblings =
         node_object_has_conflict(merged) || merged->value_count > written->value_count;
 }
 

@@ -78,7 +78,7 @@ bool node_retry(struct node *node, struct node_task *task, const struct node_out
           retry_has_new_route(node, task)) ||
         !retry_may_help(node, task))
         return false;
-    task->was_unreachable |= outcome->status == STATUS_UNREACHABLE;
+    task->retry.was_unreachable |= outcome->status == STATUS_UNREACHABLE;
     list_remove(&task->in_load);
     quorum_cancel(node->quorum, task->id);
     node_away_failed(node, task);

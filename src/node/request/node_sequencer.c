@@ -110,9 +110,9 @@ bool node_sequencer_may_resend(struct node *node, const struct node_task *task,
 bool node_sequencer_admits(struct node *node, const struct node_task *task,
                            const struct crdt_object *row, const struct crdt_object *written)
 {
-    return task->kind != TASK_PUT || task->sequenced.kind == 0 ||
-           !sequencer_note(node, task, task->sequenced.actor) ||
-           !sequencer_has_rival(task, row, written, task->sequenced);
+    return task->kind != TASK_PUT || task->replica.sequenced.kind == 0 ||
+           !sequencer_note(node, task, task->replica.sequenced.actor) ||
+           !sequencer_has_rival(task, row, written, task->replica.sequenced);
 }
 
 /* --- deleting a collection */

@@ -36,7 +36,7 @@ enum status node_session_read(struct node *node, struct node_task *task,
     uint64_t row;
     enum crdt_strength strength;
 
-    task->is_raised = false;
+    task->retry.is_raised = false;
     if (task->op.session.size == 0)
         return STATUS_OK;
     if (crdt_session_decode(task->op.session, node->founding.hash_seed, &session) != STATUS_OK)
@@ -47,13 +47,13 @@ enum status node_session_read(struct node *node, struct node_task *task,
     strength = crdt_session_strength(&session, row);
     if (strength == CRDT_STRENGTH_ALL && request->consistency != CONSISTENCY_ALL) {
         request->consistency = CONSISTENCY_ALL;
-        task->is_raised = true;
+        task->retry.is_raised = true;
     }
     if (strength == CRDT_STRENGTH_QUORUM && request->consistency == CONSISTENCY_ONE) {
         request->consistency = CONSISTENCY_QUORUM;
-        task->is_raised = true;
+        task->retry.is_raised = true;
     }
-    if (task->is_raised || request->wanted_count > 0)
+    if (task->retry.is_raised || request->wanted_count > 0)
         request->deadline = instant_min(request->deadline, session_until(task));
     return STATUS_OK;
 }
@@ -75,22 +75,23 @@ enum status node_session_above(struct node *node, const struct op *op, uint64_t 
  * again a moment later, or gives up. The task may be over when it returns true. */
 bool node_session_waits(struct node *node, struct node_task *task, enum status status)
 {
-    instant pause = SESSION_WAIT_MIN << (task->waits < 4 ? task->waits : 4);
-    bool is_behind = status == STATUS_SESSION_BEHIND ||
-                     (task->is_raised && status == STATUS_UNREACHABLE) ||
-                     (status == STATUS_DEADLINE && (task->is_raised || node->now < task->deadline));
+    instant pause = SESSION_WAIT_MIN << (task->retry.waits < 4 ? task->retry.waits : 4);
+    bool is_behind =
+        status == STATUS_SESSION_BEHIND ||
+        (task->retry.is_raised && status == STATUS_UNREACHABLE) ||
+        (status == STATUS_DEADLINE && (task->retry.is_raised || node->now < task->deadline));
 
     if (task->op.session.size == 0 || !is_behind)
         return false;
-    task->is_behind = true;
+    task->retry.is_behind = true;
     if (node->now + pause >= session_until(task)) {
-        node_trace(node, TRACE_SESSION_BEHIND, task->hash_prefix, task->waits, 0);
+        node_trace(node, TRACE_SESSION_BEHIND, task->hash_prefix, task->retry.waits, 0);
         metric_add(&node->metrics, METRIC_SESSION_BEHIND, 1);
         node_task_fail(node, task, STATUS_SESSION_BEHIND);
         return true;
     }
-    task->waits++;
-    node_trace(node, TRACE_SESSION_WAITS, task->hash_prefix, task->waits, 0);
+    task->retry.waits++;
+    node_trace(node, TRACE_SESSION_WAITS, task->hash_prefix, task->retry.waits, 0);
     node_task_pause_for(node, task, instant_min(pause, SESSION_WAIT_MAX));
     return true;
 }
@@ -100,7 +101,7 @@ bool node_session_elsewhere(struct node *node, struct node_task *task, enum stat
 {
     if (status != STATUS_SESSION_BEHIND || task->op.kind != OP_GET)
         return false;
-    task->is_behind = true;
+    task->retry.is_behind = true;
     node_task_begin(node, task);
     return true;
 }
@@ -108,7 +109,7 @@ bool node_session_elsewhere(struct node *node, struct node_task *task, enum stat
 /* No owner is left to forward to: when they were behind, asks all of them once more. */
 bool node_session_restarts(struct node *node, struct node_task *task)
 {
-    if (!task->is_behind || task->op.kind != OP_GET)
+    if (!task->retry.is_behind || task->op.kind != OP_GET)
         return false;
     task->away.tries = 0;
     node_task_pause_for(node, task, SESSION_WAIT_MIN);

@@ -231,7 +231,7 @@ void node_request_finish(struct node *node, struct node_task *task,
     bool has_tried = (task->coord.was_sent || was_forwarded) &&
                      !(node_op_is_direct(&task->op) && task->coord.is_decided);
 
-    if (kept.status == STATUS_DEADLINE && task->was_unreachable)
+    if (kept.status == STATUS_DEADLINE && task->retry.was_unreachable)
         kept.status = STATUS_UNREACHABLE; /* the cause, rather than the end of the last attempt */
     if (finish_may_misjudge(node, task, &kept))
         kept = (struct node_outcome){.status = STATUS_UNREACHABLE};
@@ -310,7 +310,7 @@ void node_request_fail(struct node *node, struct node_task *task, enum status st
 {
     struct node_outcome outcome = {.status = status};
 
-    if (status == STATUS_DEADLINE && task->is_behind)
+    if (status == STATUS_DEADLINE && task->retry.is_behind)
         outcome.status = status = STATUS_SESSION_BEHIND;
     if (status == STATUS_UNREACHABLE || status == STATUS_DEADLINE)
         task_name_missing(node, task, &outcome);

@@ -380,8 +380,8 @@ void node_update_commit(struct node *node, struct node_task *task, const struct 
     enum status status = STATUS_UNREACHABLE;
 
     ensure(task->coord.is_written && task->object);
-    if (!task->counted)
-        task->counted = blob_take(task->object);
+    if (!task->coord.counted)
+        task->coord.counted = blob_take(task->object);
     node_sloppy_request(node, task, &request, owners);
     if (quorum_is_possible(&request))
         status = node_write_object(node, task, blob_slice(task->object), &node->object_a, before);

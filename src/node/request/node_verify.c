@@ -137,6 +137,7 @@ static void verify_ask(struct node *node, const struct node_task *task, uint64_t
 
 void node_verify_begin(struct node *node, struct node_task *task)
 {
+    static const struct task_handlers handlers = {.expired = node_verify_finish};
     struct result asked = {.kind = OP_LOOKUP};
     struct result_owner *rows;
     uint64_t id = task->id;
@@ -159,6 +160,7 @@ void node_verify_begin(struct node *node, struct node_task *task)
         node_verify_finish(node, task);
         return;
     }
+    task->handlers = &handlers;
     heap_set(&node->timers, &task->timer.in_timers, task->deadline);
     for (uint32_t i = 0; i < asked.lookup.owner_count; i++)
         node_lag_ask(node, task, id_prefix(&asked.lookup.owners[i].id));

@@ -10,8 +10,8 @@
 #include "history/node_history.h"
 #include "request/node_request.h"
 
-#define LISTING ROLLBACK_KEYS_MAX /* in a request id, in place of the index of a key */
-#define FUTURE_MS 2000u           /* a client's clock may be this far ahead */
+#define RUN_LISTING ROLLBACK_KEYS_MAX /* in a request id, in place of the index of a key */
+#define FUTURE_MS 2000u               /* a client's clock may be this far ahead */
 /* For so long, an op that fails for a temporary reason is repeated. */
 #define PATIENCE_JOB_US INSTANT_S(60)
 #define PATIENCE_REQUEST_US INSTANT_S(5)
@@ -254,7 +254,7 @@ static void run_advance(struct node *node, unsigned slot, node_rollback_start *s
         struct op op = run_list_op(run);
 
         run->listing.state = WAIT_RESULT;
-        run_send(node, &op, id | LISTING, start);
+        run_send(node, &op, id | RUN_LISTING, start);
     }
     if (!has_more && run->key_count == 0 && run->listing.state != WAIT_RESULT)
         run_end(node, slot);
@@ -273,7 +273,7 @@ bool node_rollback_drive(struct node *node, node_rollback_start *start)
         struct rollback_run *run = all->runs[reply->id >> 8 & 0xFF];
         unsigned index = reply->id & 0xFF;
 
-        if (index == LISTING)
+        if (index == RUN_LISTING)
             run_listed(node, run, reply->result);
         else
             run_resume_key(node, run, index, reply->result);
@@ -311,7 +311,7 @@ static enum status rollback_check(struct node *node, const struct op *op)
     if (node_history_since(node, op->ns) == UINT64_MAX ||
         (op->at != 0 && op->at < node_history_since(node, op->ns)))
         return STATUS_NO_HISTORY;
-    if (!node_clock_is_known(node))
+    if (node_clock_check(node, op) != STATUS_OK)
         return STATUS_UNREACHABLE;
     return op_time_ms(op->at) > node->wall_ms + FUTURE_MS ? STATUS_FUTURE : STATUS_OK;
 }

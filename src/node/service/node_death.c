@@ -38,12 +38,7 @@ static void death_ask(struct node *node, struct death_inquiry *inquiry)
 
     inquiry->ask_at = node->now + INSTANT_MS(ASK_MS);
     swim_probe_again(node->swim, node->now, inquiry->subject);
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        uint64_t id8 = id_prefix(&place_at(node->place, i)->id);
-
-        if (id8 != node->self && node_peer_is_reachable(node, id8))
-            (void)node_send_plain(node, id8, &query);
-    }
+    node_send_each(node, TO_PLACED, &query);
 }
 
 /* Continues the inquiry, or starts one. Returns true if the op's death is confirmed. */

@@ -196,17 +196,17 @@ static bool drain_ask(struct node *node, struct service_drain *drain)
     bool is_due = drain->ask_at <= node->now;
     bool is_open = node_cell_view(node) > 0 && drain_ask_cells(node, drain, is_due);
 
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
-        uint64_t id8 = id_prefix(&view->id);
-
-        if (view->rank > RANK_SUSPECT || (drain->is_remote && !node_is_current(view->record)) ||
+    if (!drain_is_quiet(drain, node->self)) {
+        is_open = true;
+        if (is_due)
+            drain_count(node, node->self, &message.drain);
+    }
+    node_each_peer (node, TO_LIVE, id8) {
+        if ((drain->is_remote && !node_is_current(swim_find(node->swim, id8)->record)) ||
             id8_prefix(id8, node->self) < drain->bits || drain_is_quiet(drain, id8))
             continue;
         is_open = true;
-        if (is_due && id8 == node->self)
-            drain_count(node, id8, &message.drain);
-        else if (is_due)
+        if (is_due)
             (void)node_send_plain(node, id8, &message);
     }
     if (is_due)

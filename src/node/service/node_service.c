@@ -25,16 +25,6 @@
 
 /* --- the disk */
 
-static struct slice service_key(uint64_t home, struct slice id, uint8_t *room, size_t size)
-{
-    struct writer out = writer_over(room, size);
-
-    write_slice(&out, slice_text(NODE_SYS_SERVICE));
-    write_u64(&out, home);
-    write_slice(&out, id);
-    return writer_done(&out);
-}
-
 struct message_service node_service_message(const struct catalog_instance *instance)
 {
     return (struct message_service){.home = instance->home,
@@ -46,71 +36,30 @@ struct message_service node_service_message(const struct catalog_instance *insta
                                     .record = instance->record};
 }
 
-static void service_row(struct node *node, const struct message_service *change,
-                        struct store_row *row)
-{
-    const struct message message = {.kind = MESSAGE_SERVICE, .service = *change};
-    struct writer body = effects_writer(node->fx, change->record.size + 1024);
-    uint8_t name[sizeof(NODE_SYS_SERVICE) + 8 + SERVICE_ID_MAX];
-
-    ensure(wire_stream_encode(&body, &message) == STATUS_OK);
-    node_persist_row(node, row, service_key(change->home, change->id, name, sizeof(name)),
-                     writer_done(&body));
-}
-
-void node_services_save(struct node *node)
-{
-    uint32_t count = catalog_all(node->catalog);
-    struct store_row *rows;
-
-    node->state.services->is_unsaved |= node->is_full;
-    if (!node->state.services->is_unsaved || node->is_full || node->phase != NODE_OPEN ||
-        node->is_read_only)
-        return;
-    rows = effects_alloc(node->fx, count * sizeof(*rows) + 1);
-    for (uint32_t i = 0; i < count; i++) {
-        const struct message_service change = node_service_message(catalog_any(node->catalog, i));
-
-        service_row(node, &change, &rows[i]);
-    }
-    node->state.services->is_unsaved = count > 0 && !node_write_start(node, rows, count);
-}
-
-/* Writes a change. False: it cannot be written now. */
-static bool service_write_row(struct node *node, const struct message_service *told, uint64_t task)
-{
-    struct store_row *row = effects_alloc(node->fx, sizeof(*row));
-    struct node_write *write;
-
-    service_row(node, told, row);
-    if (node->phase != NODE_OPEN || node->is_read_only)
-        return false;
-    write = node_write_start(node, row, 1);
-    if (write)
-        write->task = task;
-    return write != NULL;
-}
-
 void node_service_dropped(void *context, const struct catalog_instance *instance)
 {
-    struct node *node = context;
-    struct store_row *row = effects_alloc(node->fx, sizeof(*row));
-    uint8_t name[sizeof(NODE_SYS_SERVICE) + 8 + SERVICE_ID_MAX];
-    struct slice key = service_key(instance->home, instance->id, name, sizeof(name));
-
-    *row = (struct store_row){
-        .family = STORE_SYS, .is_delete = true, .key = effects_copy(node->fx, key)};
-    node_write_rows(node, row, 1);
+    node_replicated_remove(context, SUBSYSTEM_SERVICES, instance);
 }
 
-void node_services_row(struct node *node, struct slice key, struct slice body)
+static const void *service_at(const struct node *node, uint32_t index)
 {
-    struct message message;
+    return index < catalog_all(node->catalog) ? catalog_any(node->catalog, index) : NULL;
+}
 
-    (void)key;
-    if (wire_stream_decode(MESSAGE_SERVICE, body, &message) == STATUS_OK &&
-        catalog_restore(node->catalog, &message.service) == STATUS_OK)
-        node_services_wake(node);
+static struct message service_encode(struct node *node, const void *entry, struct writer *name)
+{
+    const struct catalog_instance *instance = entry;
+
+    (void)node;
+    write_u64(name, instance->home);
+    write_slice(name, instance->id);
+    return (struct message){.kind = MESSAGE_SERVICE, .service = node_service_message(instance)};
+}
+
+static bool service_store(struct node *node, const struct message_service *entry, uint64_t task)
+{
+    return node_replicated_changed(node, SUBSYSTEM_SERVICES,
+                                   catalog_find(node->catalog, entry->home, entry->id), task);
 }
 
 /* --- what is told */
@@ -151,7 +100,7 @@ enum status node_services_change(struct node *node, struct message_service *told
     node_services_wake(node);
     message.service = node_service_message(catalog_find(node->catalog, told->home, id));
     service_spread(node, &message, 0);
-    return service_write_row(node, &message.service, task) ? STATUS_OK : STATUS_OVERLOAD;
+    return service_store(node, &message.service, task) ? STATUS_OK : STATUS_OVERLOAD;
 }
 
 /* Whoever was away for long brings back what was forgotten meanwhile. All take it, for its home may
@@ -164,10 +113,17 @@ static bool service_is_ghost(const struct node *node, const struct message_servi
            !catalog_find(node->catalog, told->home, told->id);
 }
 
-static void service_received(struct node *node, uint64_t peer, const struct message_service *told)
+static void service_merge(struct node *node, uint64_t peer, const struct message *message)
 {
+    const struct message_service *told = &message->service;
     struct message_service news = *told;
 
+    if (peer == 0) {
+        if (catalog_restore(node->catalog, told) == STATUS_OK)
+            node_services_wake(node);
+        return;
+    }
+    (void)node_remote_follow(node);
     if (told->stamp > CRDT_STAMP_MAX || told->marked > CRDT_STAMP_MAX)
         return;
     node_observe(node, told->stamp > told->marked ? told->stamp : told->marked);
@@ -181,7 +137,7 @@ static void service_received(struct node *node, uint64_t peer, const struct mess
         return;
     node_services_wake(node);
     news = node_service_message(catalog_find(node->catalog, told->home, told->id));
-    (void)service_write_row(node, &news, 0);
+    (void)service_store(node, &news, 0);
     if (node_is_other_cell(node, peer))
         service_spread(node, &(struct message){.kind = MESSAGE_SERVICE, .service = news},
                        id8_prefix(peer, node->self) + 1);
@@ -199,7 +155,7 @@ static void services_forget(struct node *node, uint64_t stamp)
         catalog_take(node->catalog, &message.service) != STATUS_OK)
         return;
     service_spread(node, &message, 0);
-    (void)service_write_row(node, &message.service, 0);
+    (void)service_store(node, &message.service, 0);
     catalog_forget(node->catalog, node_service_dropped, node);
 }
 
@@ -459,7 +415,7 @@ static enum status service_route(struct node *node, const struct op *op,
     const struct catalog_instance *known = catalog_find(node->catalog, ROUTE_HOME, op->service.id);
 
     *is_created = !known || known->flags & SERVICE_GONE;
-    if (node_clock_may_misorder(node))
+    if (node_clock_check(node, op) != STATUS_OK)
         return STATUS_UNREACHABLE;
     if (!op->service.is_enabled && *is_created)
         return STATUS_MISSING;
@@ -527,9 +483,7 @@ static enum status service_load(struct node *node, const struct op *op,
 void node_services_message(struct node *node, uint64_t peer, const struct message *message)
 {
     (void)node_remote_follow(node);
-    if (message->kind == MESSAGE_SERVICE)
-        service_received(node, peer, &message->service);
-    else if (message->kind == MESSAGE_CATALOG)
+    if (message->kind == MESSAGE_CATALOG)
         node_remote_message(node, peer, &message->catalog);
     else if (message->kind == MESSAGE_HEALTH)
         health_received(node, &message->health);
@@ -543,8 +497,15 @@ void node_services_message(struct node *node, uint64_t peer, const struct messag
         services_compare(node, peer, &message->services);
 }
 
+static void services_expired(struct node *node, struct node_task *task)
+{
+    node_services_stored(node, task, STATUS_DEADLINE);
+}
+
 void node_services_begin(struct node *node, struct node_task *task)
 {
+    static const struct task_handlers handlers = {.stored = node_services_stored,
+                                                  .expired = services_expired};
     const struct op *op = &task->op;
     const struct catalog_instance *known = NULL;
     struct message_service told = {.home = node->self,
@@ -554,6 +515,7 @@ void node_services_begin(struct node *node, struct node_task *task)
     enum status status = STATUS_OK;
     uint8_t flag = op->service.step == SERVICE_DRAIN ? SERVICE_DRAINING : SERVICE_HELD;
 
+    task->handlers = &handlers;
     (void)node_remote_follow(node);
     if (op->service.step == SERVICE_PUT) {
         status = service_put(node, op, &told, &task->coord.is_created);
@@ -696,6 +658,13 @@ static void services_rank_changed(struct node *node, const struct swim_output *c
     node_services_member(node, change->id8);
 }
 
+static const struct replicated_list service_list = {.prefix = "service/",
+                                                    .at = service_at,
+                                                    .encode = service_encode,
+                                                    .merge = service_merge,
+                                                    .kind = MESSAGE_SERVICE,
+                                                    .compares_itself = true};
+
 const struct node_subsystem node_services_subsystem = {.state_size = sizeof(struct node_services),
                                                        .open = node_services_new,
                                                        .close = node_services_delete,
@@ -703,9 +672,7 @@ const struct node_subsystem node_services_subsystem = {.state_size = sizeof(stru
                                                        .tick = node_remote_poll,
                                                        .cancel = node_service_cancel,
                                                        .gauges = services_gauges,
-                                                       .sys_prefix = NODE_SYS_SERVICE,
-                                                       .load = node_services_row,
-                                                       .save = node_services_save,
+                                                       .list = &service_list,
                                                        .rank_changed = services_rank_changed,
                                                        .place_changed =
                                                            node_services_place_changed};

@@ -50,7 +50,6 @@ struct node_services {
     bool has_agreed;     /* another peer has had the same catalog since this one started */
     bool has_compared;   /* the catalog has been up to date at some time since the start */
     bool has_reported;   /* checks_report_lost has run */
-    bool is_unsaved;     /* the disk has been full, so it may lack changes */
     uint8_t learn_count; /* of members whose catalog was requested at the start */
 };
 
@@ -63,10 +62,6 @@ void node_services_opened(struct node *node);
 /* Called when this peer has read or created the placement list. If it is the only peer on that
  * list, its catalog is complete. */
 void node_services_placed(struct node *node);
-/* Called periodically. Writes the whole catalog once a disk that was full has space again. */
-void node_services_save(struct node *node);
-/* A registration was read at a start. */
-void node_services_row(struct node *node, struct slice key, struct slice body);
 /* SERVICE, HEALTH, SERVICES, DRAIN, BEAT, LOAD, CATALOG. */
 void node_services_message(struct node *node, uint64_t peer, const struct message *message);
 /* A PING told the digest of another peer. */

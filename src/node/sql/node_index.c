@@ -9,20 +9,6 @@
 #define ENTRY_SIZE_MAX (NS_SIZE_MAX + INDEX_FIELD_MAX + 13u)
 #define POLL_US INSTANT_S(1)
 
-/* A client's request, while the other peers report their progress. */
-struct index_poll {
-    struct list in_polls;
-    ticket asker;
-    uint64_t request;
-    uint32_t open;
-    bool is_change;
-    instant due;
-    struct {
-        uint64_t stamp; /* of the index that had this place */
-        uint16_t progress;
-    } least[INDEXES_MAX];
-};
-
 struct node_index *node_index_find(struct node_indexes *indexes, struct slice ns,
                                    struct slice field)
 {
@@ -123,7 +109,8 @@ struct slice node_index_list(struct node *node)
     return writer_done(&out);
 }
 
-/* Merges the next entry of a list. Returns the index if the entry describes its current version. */
+/* Merges the next entry of a list. Returns the index if the entry describes its current version.
+ * Doing so again changes nothing. */
 static struct node_index *index_take(struct node *node, struct reader *in, uint16_t *progress)
 {
     struct slice ns = read_slice(in, read_u8(in)), field = read_slice(in, read_u8(in));
@@ -155,52 +142,21 @@ void node_index_load(struct node *node, struct slice key, struct slice body)
     }
 }
 
-/* --- peers */
+/* --- peers. The whole list is one entry, because node_index_rows.c stores it with index rows. */
 
-static bool index_send(struct node *node, uint64_t peer, const struct frame *frame)
+static const void *index_list_at(const struct node *node, uint32_t index)
 {
-    return node_send(
-        node, peer, frame,
-        &(struct message){.kind = MESSAGE_INDEXES, .indexes.list = node_index_list(node)});
+    return index == 0 && node->state.sql && node->state.sql->indexes.count > 0 ? node : NULL;
 }
 
-void node_index_send(struct node *node, uint64_t peer)
+static struct message index_list_encode(struct node *node, const void *entry, struct writer *name)
 {
-    if (peer != node->self)
-        (void)index_send(node, peer, &(struct frame){.priority = 0});
+    (void)entry, (void)name;
+    return (struct message){.kind = MESSAGE_INDEXES, .indexes.list = node_index_list(node)};
 }
 
-void node_index_message(struct node *node, uint64_t peer, const struct frame *frame,
-                        const struct message_indexes *message)
-{
-    struct node_indexes *indexes = &node->state.sql->indexes;
-    struct index_poll *poll = NULL;
-    uint16_t progress;
-
-    if (node->phase == NODE_READING)
-        return; /* the list on the disk comes first */
-    list_for_each (&indexes->polls, link) {
-        if (frame->flags & FRAME_REPLY &&
-            list_entry(link, struct index_poll, in_polls)->request == frame->request)
-            poll = list_entry(link, struct index_poll, in_polls);
-    }
-    for (struct reader in = reader_over(message->list); reader_left(&in) > 0;) {
-        struct node_index *index = index_take(node, &in, &progress);
-        size_t at = index ? (size_t)(index - indexes->items) : 0;
-
-        if (poll && index &&
-            (poll->least[at].stamp != index->stamp || progress < poll->least[at].progress)) {
-            poll->least[at].stamp = index->stamp;
-            poll->least[at].progress = progress;
-        }
-    }
-    if (poll)
-        poll->open -= poll->open > 0;
-    else if (frame->request != 0 && !(frame->flags & FRAME_REPLY))
-        (void)index_send(
-            node, peer,
-            &(struct frame){.flags = FRAME_REPLY, .priority = 1, .request = frame->request});
-}
+const struct replicated_list node_index_definitions = {
+    .kind = MESSAGE_INDEXES, .at = index_list_at, .encode = index_list_encode};
 
 /* --- clients */
 
@@ -219,81 +175,86 @@ static enum status index_change(struct node *node, const struct op *op)
                                                                            : STATUS_FULL;
 }
 
-void node_index_ask(struct node *node, const struct op *op, ticket asker)
+static bool poll_waits(struct node *node)
 {
-    struct node_indexes *indexes = &node_sql(node)->indexes;
-    enum status status = op->ns.size > 0 ? index_change(node, op) : STATUS_OK;
-    struct index_poll *poll = status == STATUS_OK ? calloc(1, sizeof(*poll)) : NULL;
-
-    if (!poll) {
-        (void)node_reply_client(
-            node, op, asker,
-            &(struct node_outcome){.status = status == STATUS_OK ? STATUS_OVERLOAD : status});
-        return;
-    }
-    poll->asker = asker;
-    poll->is_change = op->ns.size > 0;
-    poll->request = ++node->serial;
-    poll->due = node->now + POLL_US;
-    list_push_back(&indexes->polls, &poll->in_polls);
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        uint64_t peer = id_prefix(&swim_at(node->swim, i)->id);
-
-        if (peer != node->self && node_sql_can_ask(node, peer))
-            poll->open +=
-                index_send(node, peer, &(struct frame){.priority = 1, .request = poll->request});
-    }
-    node_wake_by(node, SUBSYSTEM_SQL, node->now);
+    return node->state.sql->indexes.saved < node->state.sql->indexes.version;
 }
 
-static void poll_reply(struct node *node, const struct index_poll *poll)
+/* Replies with the least progress of each index. */
+static void poll_finish(struct node *node, struct node_task *task)
 {
     const struct node_indexes *indexes = &node->state.sql->indexes;
-    struct result_index *items = effects_alloc(node->fx, (indexes->count + 1) * sizeof(*items));
-    bool is_unsaved = poll->is_change && indexes->saved < indexes->version && node->is_full;
+    struct result_index *items = effects_alloc(node->fx, INDEXES_MAX * sizeof(*items));
+    bool is_unsaved = task->op.ns.size > 0 && poll_waits(node) && node->is_full;
     struct result *result = node_reply_client(
-        node, &(struct op){.kind = OP_INDEXES}, poll->asker,
+        node, &(struct op){.kind = OP_INDEXES}, task->ticket,
         &(struct node_outcome){.status = is_unsaved ? STATUS_NO_SPACE : STATUS_OK});
+    struct reader all = node_broadcast_replies(node, task), in;
+    uint16_t least[INDEXES_MAX], progress;
+    uint64_t peer;
 
+    for (uint32_t i = 0; i < INDEXES_MAX; i++) /* a peer that seems alive may not have replied */
+        least[i] = SQL_SHARE_ALL - (BROADCAST(task)->open > 0);
+    while (node_broadcast_next(&all, &peer, &in))
+        while (reader_left(&in) > 0) {
+            const struct node_index *index = index_take(node, &in, &progress);
+
+            if (index && progress < least[index - indexes->items])
+                least[index - indexes->items] = progress;
+        }
     result->indexes.items = items;
     for (uint32_t i = 0; i < indexes->count; i++) {
         const struct node_index *index = &indexes->items[i];
-        uint16_t progress = index_progress(node, index);
 
-        if (poll->least[i].stamp == index->stamp && poll->least[i].progress < progress)
-            progress = poll->least[i].progress;
-        if (poll->open > 0 && progress == SQL_SHARE_ALL)
-            progress--; /* a peer that seems alive has not replied */
+        progress = index_progress(node, index);
         if (!index->is_dropped)
             items[result->indexes.count++] = (struct result_index){
                 effects_copy(node->fx, slice_of(index->ns, index->ns_size)),
-                effects_copy(node->fx, slice_of(index->field, index->field_size)), progress};
+                effects_copy(node->fx, slice_of(index->field, index->field_size)),
+                progress < least[i] ? progress : least[i]};
     }
+    node_task_end(node, task);
 }
 
-void node_index_polls_tick(struct node *node)
+const struct broadcast_kind node_index_poll = {.finish = poll_finish, .waits = poll_waits};
+
+void node_index_begin(struct node *node, struct node_task *task)
 {
-    const struct node_indexes *indexes = &node->state.sql->indexes;
+    enum status status;
+    struct message list;
 
-    list_for_each_safe (&indexes->polls, link) {
-        struct index_poll *poll = list_entry(link, struct index_poll, in_polls);
+    (void)node_sql(node);
+    status = task->op.ns.size > 0 ? index_change(node, &task->op) : STATUS_OK;
+    list = index_list_encode(node, NULL, NULL);
+    if (status == STATUS_OK)
+        node_broadcast_start(node, task, &node_index_poll, (struct broadcast_scope){0}, POLL_US,
+                             &list);
+    else
+        node_task_fail(node, task, status);
+}
 
-        if (node->now < poll->due && (poll->open > 0 || indexes->saved < indexes->version)) {
-            node_wake_by(node, SUBSYSTEM_SQL, poll->due);
-            continue;
-        }
-        poll_reply(node, poll);
-        list_remove(link);
-        free(poll);
+void node_index_message(struct node *node, uint64_t peer, const struct frame *frame,
+                        const struct message_indexes *message)
+{
+    struct node_task *task = node_broadcast_find(node, &node_index_poll, frame->request);
+    uint16_t progress;
+
+    if (node->phase == NODE_READING)
+        return; /* the list on the disk comes first */
+    for (struct reader in = reader_over(message->list); reader_left(&in) > 0;)
+        (void)index_take(node, &in, &progress);
+    if (frame->request != 0 && !(frame->flags & FRAME_REPLY)) {
+        struct message list = index_list_encode(node, NULL, NULL);
+
+        node_send_reply(node, peer, frame->request, &list);
+    } else if (task) {
+        node_broadcast_keep(task, peer, message->list);
+        node_broadcast_member_replied(node, task);
     }
 }
 
 void node_indexes_close(struct node_indexes *indexes)
 {
-    struct list *link;
-
-    while ((link = list_pop_front(&indexes->polls)))
-        free(list_entry(link, struct index_poll, in_polls));
     for (uint32_t i = 0; i < indexes->count; i++)
         blob_drop(&indexes->items[i].cursor);
     node_index_page_delete(indexes->page);

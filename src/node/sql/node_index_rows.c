@@ -462,6 +462,7 @@ void node_index_stored(struct node *node, enum status status)
 {
     struct node_indexes *indexes = &node->state.sql->indexes;
     bool is_current = indexes->writing == indexes->version;
+    uint64_t saved = indexes->saved;
 
     if (is_current && status != STATUS_OK) {
         indexes->resume_at = node->now + RETRY_US;
@@ -476,6 +477,8 @@ void node_index_stored(struct node *node, enum status status)
     indexes->page = NULL;
     indexes->writing = 0;
     node_wake_by(node, SUBSYSTEM_SQL, node->now);
+    if (indexes->saved != saved)
+        node_broadcasts_check(node, &node_index_poll);
 }
 
 /* Commits are ordered, so after this one the disk has all rows that were written without entries.

@@ -16,7 +16,6 @@ struct node_sql *node_sql(struct node *node)
     list_init(&sql->jobs);
     list_init(&sql->digests);
     list_init(&sql->columns);
-    list_init(&sql->indexes.polls);
     return sql;
 }
 
@@ -33,7 +32,6 @@ void node_sql_tick(struct node *node)
     node_runs_tick(node);
     node_memos_tick(node);
     node_index_tick(node);
-    node_index_polls_tick(node);
 }
 
 /* --- work */
@@ -132,12 +130,6 @@ void node_sql_lost(struct node *node, uint64_t id8, link_id unsent)
     }
 }
 
-void node_sql_linked(struct node *node, uint64_t id8)
-{
-    if (node->state.sql && node->state.sql->indexes.count > 0)
-        node_index_send(node, id8);
-}
-
 /* --- the store */
 
 void node_sql_stored(struct node *node, struct slice row_key, uint32_t partition, bool is_dropped)
@@ -201,11 +193,6 @@ static void sql_row_collected(struct node *node, const struct node_collected *ro
     node_sql_stored(node, row->key, row->partition, row->status == STATUS_OK);
 }
 
-static void sql_linked(struct node *node, struct node_link *link)
-{
-    node_sql_linked(node, link->peer);
-}
-
 const struct node_subsystem node_sql_subsystem = {.reopened = node_sql_reopened,
                                                   .close = node_sql_close,
                                                   .timer = node_sql_tick,
@@ -214,5 +201,5 @@ const struct node_subsystem node_sql_subsystem = {.reopened = node_sql_reopened,
                                                   .load = node_index_load,
                                                   .row_stored = sql_row_stored,
                                                   .row_collected = sql_row_collected,
-                                                  .linked = sql_linked,
+                                                  .list = &node_index_definitions,
                                                   .peer_lost = node_sql_lost};

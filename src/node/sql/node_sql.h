@@ -16,7 +16,6 @@ void node_sql_message(struct node *node, uint64_t peer, const struct frame *fram
                       const struct message *message);
 /* The link to a peer was lost, or established. */
 void node_sql_lost(struct node *node, uint64_t id8, link_id unsent);
-void node_sql_linked(struct node *node, uint64_t id8);
 /* A write or removal of a row has finished, with any status. */
 void node_sql_stored(struct node *node, struct slice row_key, uint32_t partition, bool is_dropped);
 /* The store was opened again, and may hold other rows than before. */
@@ -37,7 +36,7 @@ void node_sql_taken(struct node *node, ticket asker);
 #define NODE_SYS_INDEXES "indexes"
 
 /* Handles OP_INDEXES. */
-void node_index_ask(struct node *node, const struct op *op, ticket asker);
+void node_index_begin(struct node *node, struct node_task *task);
 /* Reads the row NODE_SYS_INDEXES. */
 void node_index_load(struct node *node, struct slice key, struct slice body);
 

@@ -420,7 +420,7 @@ void node_gathering_answered(struct node *node, struct sql_run *run, uint64_t pe
         ask->has_answered =
             status == STATUS_OK && gathering_take_candidates(gathering, answer->output);
         if (status == STATUS_MISSING)
-            node_index_send(node, peer);
+            node_replicated_send_all(node, SUBSYSTEM_SQL, peer);
     } else if (status == STATUS_OK && sql_output_is_refusal(answer->output)) {
         gathering_avoid(gathering, peer, true);
     } else if (status == STATUS_OK) {

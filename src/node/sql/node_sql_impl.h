@@ -153,7 +153,6 @@ struct node_indexes {
     struct index_page *page; /* that is being written; NULL during a save */
     instant resume_at;
     uint8_t changed[512]; /* a Bloom filter of the keys that were stored since the page began */
-    struct list polls;
 };
 
 struct node_sql {
@@ -235,10 +234,10 @@ struct node_index *node_index_find(struct node_indexes *indexes, struct slice ns
 void node_index_names(const struct node_indexes *indexes, struct buffer *out);
 /* Encodes the list with the progress of each index at this peer. */
 struct slice node_index_list(struct node *node);
-void node_index_send(struct node *node, uint64_t peer);
+extern const struct replicated_list node_index_definitions;
+extern const struct broadcast_kind node_index_poll;
 void node_index_message(struct node *node, uint64_t peer, const struct frame *frame,
                         const struct message_indexes *message);
-void node_index_polls_tick(struct node *node);
 void node_indexes_close(struct node_indexes *indexes);
 
 /* --- node_index_rows.c */

@@ -429,7 +429,8 @@ void node_runs_tick(struct node *node)
     if (!list_is_empty(&sql->queued) && (node->is_place_due || node_clock_waits(node))) {
         node_wake_by(node, SUBSYSTEM_SQL, node->now + CLOCK_WAIT_US);
         running = RUNNING_MAX;
-    } else if (!list_is_empty(&sql->queued) && !node_clock_is_known(node)) {
+    } else if (!list_is_empty(&sql->queued) &&
+               node_clock_check(node, &(struct op){.kind = OP_SQL}) != STATUS_OK) {
         list_for_each (&sql->queued, link)
             list_entry(link, struct sql_run, in_runs)->failure.status = STATUS_UNREACHABLE;
         running = RUNNING_MAX;

@@ -62,7 +62,7 @@ void node_strong_prepare(struct node *node, uint64_t peer, const struct frame *f
     }
     task->origin = peer;
     task->request = frame->request;
-    task->ballot = prepare->ballot;
+    task->replica.ballot = prepare->ballot;
     if (node_strong_may_vote(node, task))
         node_task_load(node, task);
     else
@@ -89,17 +89,17 @@ static void acceptor_promise(struct node *node, struct node_task *task, enum sta
     if (status == STATUS_OK && node_gc_is_purging(node, task->hash_prefix))
         status = STATUS_RECOVERING;
     promised = node_strong_promised(node, task);
-    if (status != STATUS_OK || promised >= task->ballot) {
+    if (status != STATUS_OK || promised >= task->replica.ballot) {
         acceptor_reply(node, task, status != STATUS_OK ? status : STATUS_CONFLICT, promised);
         return;
     }
     is_absent = ours->entry_count == 0;
-    crdt_order_promise(ours, task->ballot);
+    crdt_order_promise(ours, task->replica.ballot);
     blob_drop(&task->object);
     task->object = node_object_blob(ours);
     task->gc = node_gc_number(node, task->hash_prefix);
     node_strong_note_promise(node, task, task->origin, blob_slice(task->object).size);
-    if (is_absent && node_strong_absent_promise(node, task, task->ballot)) {
+    if (is_absent && node_strong_absent_promise(node, task, task->replica.ballot)) {
         acceptor_reply(node, task, STATUS_OK, 0);
         return;
     }

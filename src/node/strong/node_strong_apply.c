@@ -239,7 +239,7 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
         !node_strong_is_new(node, task, crdt_order_forgot(order, task->op.kv.once.actor)))
         return false;
     task->coord.next = (struct dot){CRDT_SHOWN_ACTOR, version};
-    blob_drop(&task->events);
+    blob_drop(&task->events.packed);
     task->coord.verdict = apply_is_fenced(&task->op, order)             ? STATUS_PRECONDITION
                           : node_strong_file_is_barred(node, &task->op) ? STATUS_HISTORY_BYTES
                           : task->op.kind == OP_UPDATE && task->op.kv.update == UPDATE_TXN
@@ -301,13 +301,13 @@ static bool apply_expiry(struct node *node, struct crdt_object *object, struct c
 static void apply_note_expiry(struct node *node, struct node_task *round, uint64_t revision,
                               bool is_expired)
 {
-    if (round->events_revision != 0 && round->events_revision != revision) {
+    if (round->events.revision != 0 && round->events.revision != revision) {
         if (node->now >= round->round.expiring_since + INSTANT_S(1) &&
-            node_strong_collected(node, round) >= round->events_revision)
+            node_strong_collected(node, round) >= round->events.revision)
             node_notify_round(node, round, KEY_EVENT_LOST);
-        round->events_revision = 0;
+        round->events.revision = 0;
     }
-    if (round->events_revision == 0)
+    if (round->events.revision == 0)
         round->round.expiring_since = node->now;
     if (is_expired)
         node_notify_expiring(node, round, revision);

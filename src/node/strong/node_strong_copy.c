@@ -96,7 +96,7 @@ static struct direct_key *direct_key(struct direct *direct, struct slice name, b
             direct_open(direct, key);
         } else {
             direct->is_missing = true;
-            key->is_loaded = !is_announced && direct->task->waits < VOID_RUNS_MAX;
+            key->is_loaded = !is_announced && direct->task->retry.waits < VOID_RUNS_MAX;
             direct->is_void |= key->is_loaded;
         }
         direct->read_size += key->row.size;
@@ -161,9 +161,9 @@ enum status node_direct_apply(void *context, struct slice name, struct slice ste
         direct_keep(node, steps, &key->now.value.meta);
         direct->write_size += key->now.value.body.size;
     }
-    if (step->events && (status == STATUS_OK || status == STATUS_NOT_MODIFIED))
-        direct_note_events(direct, key, blob_slice(step->events));
-    blob_drop(&step->events);
+    if (step->events.packed && (status == STATUS_OK || status == STATUS_NOT_MODIFIED))
+        direct_note_events(direct, key, blob_slice(step->events.packed));
+    blob_drop(&step->events.packed);
     if (status == STATUS_COLD) {
         direct->blocked = key;
         direct->status = STATUS_COLD;
@@ -297,20 +297,20 @@ void node_direct_keep_events(struct direct *direct)
     buffer_close(&changes);
     node_notify_keep(direct->node, direct->task,
                      slice_of(direct->events.data, direct->events.size));
-    direct->task->events_revision = direct->task->events != NULL;
+    direct->task->events.revision = direct->task->events.packed != NULL;
 }
 
 void node_direct_send_events(struct node *node, struct node_task *task)
 {
-    struct reader in = reader_over(blob_slice(task->events));
+    struct reader in = reader_over(blob_slice(task->events.packed));
     struct op op = {.ns = task->op.ns};
 
-    while (task->events_revision != 0 && reader_left(&in) > 0) {
+    while (task->events.revision != 0 && reader_left(&in) > 0) {
         uint64_t revision;
 
         op.key = read_slice(&in, read_u16(&in));
         revision = read_u64(&in);
         node_notify_send(node, &op, read_slice(&in, read_u32(&in)), revision);
     }
-    task->events_revision = 0;
+    task->events.revision = 0;
 }

@@ -91,11 +91,11 @@ static void direct_await(struct direct *direct)
     struct op op = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .is_brief = true};
 
     if (!key || (direct->is_missing && !key->is_loaded)) {
-        task->waits++;
+        task->retry.waits++;
         node_log_await_row(node, direct->log, task);
         return;
     }
-    task->waits += RUNS_PER_WAIT;
+    task->retry.waits += RUNS_PER_WAIT;
     op.ns = task->op.ns;
     op.key = key->name;
     if (key->is_loaded) {
@@ -144,7 +144,7 @@ static enum status direct_execute(struct direct *direct, struct buffer *reply)
     const struct op *op = &direct->task->op;
     enum status status;
 
-    if (direct->task->waits >= RUNS_MAX || !node_clock_is_known(node))
+    if (direct->task->retry.waits >= RUNS_MAX || !node_clock_is_known(node))
         return STATUS_UNSUPPORTED;
     call.steps = op->kv.body;
     call.seed = hash_xxh64(op->kv.once.actor, &op->kv.once.stamp, sizeof(op->kv.once.stamp));

@@ -213,7 +213,7 @@ static enum status key_dry_run(struct node *node, struct node_task *task,
         status = node_strong_admits(node, task, before, object);
     if (message->type == TYPE_TABLE && (status == STATUS_OK || status == STATUS_NOT_MODIFIED))
         status = key_refusal(key_answer(task));
-    blob_drop(&task->events);
+    blob_drop(&task->events.packed);
     crdt_object_copy(object, before);
     return status == STATUS_NOT_MODIFIED ? STATUS_OK : status;
 }

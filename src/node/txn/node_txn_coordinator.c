@@ -81,14 +81,16 @@ static void txn_wait(struct node *node, struct node_txn *txn)
 
 void node_txn_begin(struct node *node, struct node_task *task)
 {
+    static const struct task_handlers handlers = {.begin = node_txn_begin};
     uint32_t keys = txn_count(task->op.kv.body);
     enum status error = STATUS_OVERLOAD;
     struct node_txn *txn = NULL;
 
+    task->handlers = &handlers;
     if (node_clock_holds(node, task))
         return;
-    if (!node_clock_is_known(node))
-        error = STATUS_UNREACHABLE; /* all replicas would judge expiry by this peer's time */
+    if (node_clock_check(node, &task->op) != STATUS_OK)
+        error = STATUS_UNREACHABLE;
     else if (task->op.kv.body.size > VALUE_SIZE_MAX - TXN_RECORD_FIXED)
         error = STATUS_TOO_LARGE;
     else if (keys > TXN_PARTS_MAX && !task->op.is_brief) /* only Redis scripts may have more */

@@ -35,12 +35,10 @@ void node_watch_ask(struct node *node)
     uint64_t since = watch_since(node);
 
     watch.watch.wanted = node_watch_wanted(node);
-    for (uint32_t i = 0; node->place && i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-        uint64_t id8 = id_prefix(&record->id);
-        const struct node_peer *peer = id8 == node->self ? NULL : node_peer(node, id8);
+    node_each_peer (node, TO_PLACED, id8) {
+        const struct node_peer *peer = node_peer(node, id8);
 
-        if (!peer || record->state == PLACE_OUT || !node_peer_is_reachable(node, id8) ||
+        if (!peer || place_find(node->place, id8)->state == PLACE_OUT ||
             place_half(node->place, id8) != place_half(node->place, node->self))
             continue;
         watch.watch.since = since;

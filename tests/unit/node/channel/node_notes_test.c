@@ -530,9 +530,9 @@ TEST(test_a_retried_write_disconnects_only_if_an_earlier_attempt_may_have_been_c
     struct node *node = net->peers[0].node;
     struct node_task task = {.op = {.ns = slice_text("n"), .key = slice_text("k")},
                              .coord.is_sent = true,
-                             .events_first = 20,
-                             .events_revision = 30,
-                             .events_expired = 5};
+                             .events.first = 20,
+                             .events.revision = 30,
+                             .events.expired = 5};
     static const uint64_t revisions[] = {19, 31, 20};
 
     net_run(net, 3000);

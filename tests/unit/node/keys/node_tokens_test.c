@@ -115,13 +115,13 @@ TEST(test_a_damaged_peer_waits_for_the_tokens_unless_it_is_alone)
 {
     for (unsigned is_alone = 0; is_alone < 2; is_alone++) {
         struct net *net = net_formed(2, 2);
-        uint8_t name[14] = NODE_SYS_TOKEN;
+        uint8_t name[14] = "token/";
         uint64_t id = add(net, 0, 0);
 
         net_run(net, 3000);
         if (is_alone)
             net_kill(net, 0);
-        bytes_store_u64(name + strlen(NODE_SYS_TOKEN), id);
+        bytes_store_u64(name + strlen("token/"), id);
         net_restart_without(net, 1, slice_of(name, sizeof(name)));
         for (unsigned ms = 0; !node_is_booted(net->peers[1].node); ms++) {
             assert_true(ms < NET_FOREVER);

@@ -153,7 +153,7 @@ TEST(test_rows_without_another_replica_outlast_the_loss_of_their_settings)
         for (unsigned i = 0; i < 3; i++) {
             for (unsigned j = 0; j < 3; j++)
                 net->cut[i][j] = net->cut[j][i] = i != j;
-            net_restart_without(net, i, slice_text(NODE_SYS_SPACE "n"));
+            net_restart_without(net, i, slice_text("space/n"));
             net_run(net, run & 2 ? 30000 : 200);
             memset(net->cut, 0, sizeof(net->cut));
             net_run(net, 30000);

@@ -73,7 +73,7 @@ TEST(test_who_has_rows_of_ours_left_is_silent)
         node_owed_message(node, asker->self, &ask);
         gc_flush(net, 1);
         net_run(net, 2000);
-        assert_int_equal(node_peer(asker, node->self)->said[SAID_OWED], i == 0 ? 0 : 5);
+        assert_int_equal(node_peer(asker, node->self)->polls[POLL_OWED], i == 0 ? 0 : 5);
         if (i == 0)
             sync_change(node->sync, partition, &row, &none);
     }

@@ -140,8 +140,10 @@ TEST(test_there_is_no_total_before_every_peer_has_counted)
         for (unsigned ms = 0; ms < 5000; ms++) {
             struct node *node = net->peers[slow].node;
 
-            if (node->state.quotas)
-                node->state.quotas->page = 0; /* the result of its read is ignored */
+            if (node->state.quotas && node->state.quotas->walk.is_running) { /* no page comes */
+                node_walk_stop(node, &node->state.quotas->walk);
+                node->state.quotas->walk.is_running = true;
+            }
             net_run(net, 1);
         }
         assert_false(quota_at(net, slow)->is_counted);

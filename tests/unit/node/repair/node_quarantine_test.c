@@ -186,19 +186,14 @@ TEST(test_a_block_that_cannot_be_read_reopens_the_store)
     fill(net);
     node->config.scrub_period_s = 1;
     node_scrub_start(node);
-    for (unsigned ms = 0; ms < 2000 && !node->state.scrub->is_reading; ms++) {
+    for (unsigned ms = 0; ms < 2000 && !node->state.scrub->walk.read; ms++) {
         struct event timer = {.kind = EVENT_TIMER};
 
         net->now += INSTANT_MS(1);
         net_step(net, &net->peers[1], &timer);
     }
-    assert_true(node->state.scrub->is_reading);
-    for (uint32_t i = 0; i < node->state.io->reads.capacity; i++) {
-        const struct node_read *read = pool_at(&node->state.io->reads, i);
-
-        if (read->loaded == node_scrub_loaded)
-            loaded.loaded.read = read->ticket;
-    }
+    assert_true(node->state.scrub->walk.read);
+    loaded.loaded.read = node->state.scrub->walk.read->ticket;
     loaded.loaded.status = STATUS_CORRUPT;
     net_step(net, &net->peers[1], &loaded);
     assert_int_equal(net->peers[1].reopens, 1);

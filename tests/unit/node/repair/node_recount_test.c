@@ -129,9 +129,9 @@ TEST(test_a_count_continues_soon_after_a_slow_read_of_a_small_page)
     node->fx = &net->fx;
     node_recount_all(node);
     gc_flush(net, 0);
-    for (unsigned ms = 0; ms < NET_FOREVER && !node->state.recount->is_reading; ms++)
+    for (unsigned ms = 0; ms < NET_FOREVER && !node->state.recount->walk.read; ms++)
         net_run(net, 1);
-    assert_true(node->state.recount->is_reading);
+    assert_true(node->state.recount->walk.read);
     net->now += INSTANT_S(3600);
     net_run(net, 1000);
     assert_true(node_is_counted(node));

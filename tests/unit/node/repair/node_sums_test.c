@@ -115,8 +115,8 @@ TEST(test_who_is_not_counted_is_not_compared)
     net_run(net, 10);
     boot_open(net, 1);
     node = net->peers[1].node;
-    node->state.recount->generation++; /* a page that never comes */
-    node->state.recount->is_reading = true;
+    node_walk_stop(node, &node->state.recount->walk);
+    node->state.recount->walk.is_running = true; /* a page that never comes */
     net_run(net, 5000);
     assert_true(node_uncounted(node) > 0);
     assert_false(node_is_counted(node));
@@ -124,8 +124,8 @@ TEST(test_who_is_not_counted_is_not_compared)
     list_for_each (&net->peers[0].node->peer_list, link) /* no round with it came to its end */
         assert_true(list_entry(link, struct node_peer, in_peers)->synced_at <
                     net->now - INSTANT_S(4));
-    node->state.recount->is_reading = false;
-    node_wake(node, SUBSYSTEM_RECOUNT, node->now);
+    node->state.recount->walk.is_running = false;
+    node_recount_want(node, node->state.recount->walk.partition);
     net_run(net, 5000);
     assert_int_equal(node_uncounted(node), 0);
     check_equal(net, 0, 1);

@@ -67,13 +67,13 @@ TEST(test_a_peer_with_a_new_actor_counts_as_another_sequencer)
     struct net *net = net_formed(1, 1);
     struct node *node = net->peers[0].node;
     struct crdt_object *row = &node->object_a, *written = &node->object_b;
-    struct node_task put = {.kind = TASK_PUT, .origin = 7, .sequenced = {1, CRDT_COUNTER}};
+    struct node_task put = {.kind = TASK_PUT, .origin = 7, .replica.sequenced = {1, CRDT_COUNTER}};
 
     crdt_object_clear(row);
     crdt_object_clear(written);
     add_total(row, (struct dot){1, 10}, buffers[0]);
     assert_true(node_sequencer_admits(node, &put, written, row));
-    put.sequenced.actor = 2;
+    put.replica.sequenced.actor = 2;
     add_total(written, (struct dot){2, 11}, buffers[1]);
     assert_false(node_sequencer_admits(node, &put, row, written));
     net_delete(net);
