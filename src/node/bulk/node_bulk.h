@@ -93,6 +93,9 @@ void node_list_send(struct node *node, const struct quorum_output *ask);
 /* Returns false if `done` is the listing's result. Otherwise, it repeats or fails the task. */
 bool node_list_repeats(struct node *node, struct node_task *task, const struct quorum_output *done);
 
+/* Returns the cursor from which a watch continues after a page. */
+struct watch_cursor node_list_cursor(const struct node *node, const struct node_task *task, const struct quorum_output *done);
+
 /* --- node_names.c */
 
 /* Returns whether a sequencer may answer a listing from its key index. */

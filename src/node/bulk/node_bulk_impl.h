@@ -65,8 +65,7 @@ void node_group_run(struct node *node, struct node_group *group);
 /* Returns whether the lock `id` is held here, and relies on the peer `id8`. */
 bool node_nslock_has_member(struct node *node, uint64_t id, uint64_t id8);
 /* Passes a page to the snapshot or flush whose child has listed it. */
-void node_nslock_listed(struct node *node, const struct node_task *child,
-                        const struct quorum_output *done);
+void node_nslock_listed(struct node *node, struct node_task *child, const struct quorum_output *done);
 
 /* node_page.c */
 /* One peer's or one subtree's part of a listing (node_page.c). */

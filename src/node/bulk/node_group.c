@@ -365,6 +365,21 @@ void node_group_run(struct node *node, struct node_group *group)
     }
 }
 
+static void groups_listed(struct node *node, struct node_task *child, const struct quorum_output *page)
+{
+    struct node_group *group = child->done == node_group_heard ? node_group_of(node, child) : NULL;
+
+    if (!group)
+        return;
+    group->is_last = !page->is_truncated;
+    if (group->stage == GROUP_VALUES) {
+        group->parent->op.list.cursor = node_list_cursor(node, child, page);
+        node_values_listed(group, page);
+    } else {
+        node_erase_listed(group, page);
+    }
+}
+
 static bool groups_open(struct node *node)
 {
     list_init(&node->state.groups->queue);
@@ -378,4 +393,4 @@ static void groups_close(struct node *node)
 }
 
 const struct node_subsystem node_groups_subsystem = {
-    .state_size = sizeof(struct node_groups), .open = groups_open, .close = groups_close};
+    .state_size = sizeof(struct node_groups), .open = groups_open, .close = groups_close, .listed = groups_listed};

@@ -43,9 +43,9 @@ static void list_ask_all(struct node *node, struct node_task *task,
             place_half(node->place, id8) != place_half(node->place, node->self))
             continue;
         peers[request->peer_count] = id8;
-        reachable[request->peer_count] =
-            task->op.lock ? node_nslock_has_member(node, task->op.lock, id8)
-                          : id8 == node->self || node_peer_is_reachable(node, id8);
+        reachable[request->peer_count] = !task->op.lock && (id8 == node->self || node_peer_is_reachable(node, id8));
+        if (task->op.lock)
+            node_ask_hooks(reachable[request->peer_count], lock_has_member, node, task->op.lock, id8);
         if (reachable[request->peer_count++])
             up[up_count++] = id8;
     }
@@ -170,7 +170,7 @@ void node_list_page(struct node *node, struct node_task *task, struct op_list *l
 
 /* Of all pages the one most peers were missing from says how many. Across cells nothing is
  * replayed. */
-static struct watch_cursor list_cursor(const struct node *node, const struct node_task *task,
+struct watch_cursor node_list_cursor(const struct node *node, const struct node_task *task,
                                        const struct quorum_output *done)
 {
     struct watch_cursor cursor = task->op.list.cursor;
@@ -184,24 +184,12 @@ static struct watch_cursor list_cursor(const struct node *node, const struct nod
 }
 
 /* The page belongs to a group, a snapshot or a flush. */
-static void list_group(struct node *node, struct node_task *task, const struct quorum_output *done,
-                       const struct node_outcome *outcome)
+static void list_group(struct node *node, struct node_task *task, const struct quorum_output *done, const struct node_outcome *outcome)
 {
-    struct node_group *group = task->done == node_group_heard ? node_group_of(node, task) : NULL;
-
     if (done->status == STATUS_OK && node_request_repeats(node, task, outcome))
         return; /* before the page is used, or its keys would appear twice */
-    if (task->done != node_group_heard)
-        node_nslock_listed(node, task, done);
-    if (group && done->status == STATUS_OK) {
-        group->is_last = !done->is_truncated;
-        if (group->stage == GROUP_VALUES) {
-            group->parent->op.list.cursor = list_cursor(node, task, done);
-            node_values_listed(group, done);
-        } else {
-            node_erase_listed(group, done);
-        }
-    }
+    if (done->status == STATUS_OK)
+        node_call_hooks(listed, node, task, done);
     node_finish(node, task, outcome);
 }
 
@@ -285,7 +273,7 @@ void node_list_done(struct node *node, struct node_task *task, const struct quor
         result->list.items = items;
         result->list.item_count = done->item_count;
         result->list.is_truncated = done->is_truncated;
-        result->list.cursor = list_cursor(node, task, done);
+        result->list.cursor = node_list_cursor(node, task, done);
     }
     node_task_end(node, task);
 }

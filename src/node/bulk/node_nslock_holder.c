@@ -95,12 +95,11 @@ bool node_nslock_propose(struct node *node, uint64_t id, const struct message *m
     return has_others;
 }
 
-void node_nslock_listed(struct node *node, const struct node_task *child,
-                        const struct quorum_output *done)
+void node_nslock_listed(struct node *node, struct node_task *child, const struct quorum_output *done)
 {
     struct nslock_holder *holder = node_nslock_find(node, child->op.lock);
 
-    if (!holder || done->status != STATUS_OK)
+    if (!holder || child->done == node_group_heard)
         return;
     if (holder->snapshot)
         node_snapshot_listed(node, holder, done);

@@ -694,4 +694,4 @@ const struct node_subsystem node_nslocks_subsystem = {.close = node_nslocks_clos
                                                       .timer = node_nslock_tick,
                                                       .cancel = node_nslock_cancel,
                                                       .row_stored = node_nslock_stored,
-                                                      .space_changed = nslocks_space_changed};
+                                                      .listed = node_nslock_listed, .lock_has_member = node_nslock_has_member, .space_changed = nslocks_space_changed};

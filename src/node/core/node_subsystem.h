@@ -31,6 +31,9 @@ union node_states {
 };
 
 struct node_link;
+struct node_task;
+struct quorum_output;
+struct sync_output;
 struct node_write;
 
 /* A row that garbage collection has tried to remove. */
@@ -106,6 +109,18 @@ struct node_subsystem {
     bool (*keeps_row)(struct node *node, struct slice row_key, const struct crdt_object *object);
     bool (*delays_gc)(struct node *node, enum gc_step step, uint32_t partition, uint64_t peer);
 
+    /* --- requests for many rows */
+    /* A listing that is a child task has received a page. */
+    void (*listed)(struct node *node, struct node_task *child, const struct quorum_output *page);
+    bool (*lock_has_member)(struct node *node, uint64_t lock, uint64_t id8); /* a namespace lock */
+
+    /* --- anti-entropy */
+    /* A partition was pulled or given, or a round has ended. */
+    void (*synced)(struct node *node, const struct sync_output *output);
+    /* Takes a pulled row that belongs to another partition now; see node_misplaced_carry. */
+    bool (*carries_row)(struct node *node, struct slice row_key, struct slice object, uint16_t batch);
+    bool (*hurries_sync)(struct node *node); /* it waits for rounds, which then run more often */
+
     /* --- other peers */
     void (*linked)(struct node *node, struct node_link *link); /* before any queued request */
     void (*link_refused)(struct node *node, const struct node_link *link); /* in its handshake */
@@ -137,6 +152,11 @@ struct node_hooks {
 #define node_call_hooks(hook, ...)                                                                 \
     node_each_hook (node, hook, hook##_user)                                                       \
     (*hook##_user)->hook(__VA_ARGS__)
+
+/* Sets `result` if a hook is true for any subsystem. */
+#define node_ask_hooks(result, hook, ...) \
+    node_each_hook (node, hook, hook##_user) \
+        (result) = (result) || (*hook##_user)->hook(__VA_ARGS__)
 
 /* Allocates and opens the subsystems of a table. False: out of memory. */
 bool node_subsystems_open(struct node *node, const struct node_subsystem *const *table);

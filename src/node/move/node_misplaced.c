@@ -360,4 +360,4 @@ const struct node_subsystem node_misplaced_subsystem = {.state_size = sizeof(str
                                                         .timer = node_misplaced_tick,
                                                         .row_stored = misplaced_row_stored,
                                                         .delays_gc = misplaced_delays_gc,
-                                                        .space_changed = misplaced_space_changed};
+                                                        .carries_row = node_misplaced_carry, .space_changed = misplaced_space_changed};

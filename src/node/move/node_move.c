@@ -205,6 +205,25 @@ enum status node_leave(struct node *node)
     return STATUS_OK;
 }
 
+static void move_synced(struct node *node, const struct sync_output *fact)
+{
+    bool is_given = fact->kind == SYNC_GIVEN;
+
+    if (fact->kind == SYNC_ROUND_DONE) {
+        if (fact->is_taken)
+            node_take_done(node, fact);
+        return;
+    }
+    if (fact->is_taken)
+        node_take_pulled(node, fact);
+    if (fact->is_taken || fact->layout != place_layout(node->place) || !node_move_is_needed(node) ||
+        (is_given && node_place_state(node) != PLACE_LEAVING) ||
+        node_gc_purges(node, fact->partition))
+        return;
+    node_marks_trim(node);
+    node_marks_add(node, fact->partition, fact->peer, is_given);
+}
+
 static void move_close(struct node *node)
 {
     free(node->state.move->pulled);
@@ -260,4 +279,4 @@ const struct node_subsystem node_move_subsystem = {.state_size = sizeof(struct n
                                                    .tick = move_second,
                                                    .sys_prefix = NODE_SYS_CELL,
                                                    .load = move_load_cell,
-                                                   .purged = move_purged};
+                                                   .purged = move_purged, .synced = move_synced, .hurries_sync = node_move_is_needed};

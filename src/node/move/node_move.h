@@ -185,9 +185,6 @@ uint64_t node_rows_told(struct node *node, uint64_t peer);
 void node_rows_heard(struct node *node, uint64_t peer, uint64_t rows);
 /* A round of anti-entropy ended. */
 void node_sync_done(struct node *node, const struct sync_output *done);
-/* A fact of sync: the partition was pulled from a peer, or by a peer from us. There is one per
- * partition and round, so that it is not queued; nobody but a mover needs it. */
-void node_sync_fact(struct node *node, const struct sync_output *fact);
 
 /* --- node_misplaced.c */
 

@@ -22,6 +22,14 @@
 #define SYNC_ZONE_TRIES 4 /* rounds in our zone may fail without any row before others are used */
 #define SYNC_PINGED 20    /* so many peers more, and equal copies rest for another interval */
 
+static bool rounds_are_urgent(struct node *node)
+{
+    bool is_urgent = false;
+
+    node_ask_hooks(is_urgent, hurries_sync, node);
+    return is_urgent;
+}
+
 /* How fast rows may be asked for. Clients come first: while there are any, they have this peer and
  * its disk for themselves in between. */
 static void rounds_pace(struct node *node)
@@ -199,10 +207,9 @@ void node_sync_done(struct node *node, const struct sync_output *done)
 {
     struct node_peer *peer = node_peer(node, done->peer);
 
-    if (done->is_taken) {
-        node_take_done(node, done);
+    node_call_hooks(synced, node, done);
+    if (done->is_taken)
         return;
-    }
     node_trace(node, TRACE_SYNC_ROUND, done->peer, done->compared, done->differed);
     if (peer && done->status == STATUS_OK) {
         peer->zone_tries = 0;
@@ -216,26 +223,12 @@ void node_sync_done(struct node *node, const struct sync_output *done)
         peer->zone_tries--;
     if (peer && done->status != STATUS_OK)
         peer->sync_at = node->now + prng_jitter(&node->prng, SYNC_AGAIN_US, 25);
-    else if (peer && (node_move_is_needed(node) || rounds_is_leaving(node, done->peer)))
+    else if (peer && (rounds_are_urgent(node) || rounds_is_leaving(node, done->peer)))
         peer->sync_at = node->now + prng_jitter(&node->prng, SYNC_MOVING_US, 25);
     else if (peer && done->differed > 0 && peer->sync_at <= node->now)
         peer->sync_at = node->now + 2 * SYNC_TICK_US; /* the peer's round needs a gap in ours */
     node_wake(node, SUBSYSTEM_ROUNDS, node->now);
     node_wake(node, SUBSYSTEM_MOVE, node->now);
-}
-
-void node_sync_fact(struct node *node, const struct sync_output *fact)
-{
-    bool is_given = fact->kind == SYNC_GIVEN;
-
-    if (fact->is_taken)
-        node_take_pulled(node, fact);
-    if (fact->is_taken || fact->layout != place_layout(node->place) || !node_move_is_needed(node) ||
-        (is_given && node_place_state(node) != PLACE_LEAVING) ||
-        node_gc_purges(node, fact->partition))
-        return;
-    node_marks_trim(node);
-    node_marks_add(node, fact->partition, fact->peer, is_given);
 }
 
 static void rounds_close(struct node *node)

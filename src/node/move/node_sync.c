@@ -164,15 +164,14 @@ void node_batch_row(struct node *node, struct node_task *task, enum status statu
 }
 
 /* A row that is not kept in this partition any more goes to where it is. */
-static bool batch_carry(struct node *node, struct node_batch *batch, struct slice row_key,
-                        struct slice object)
+static bool batch_carry(struct node *node, struct node_batch *batch, struct slice row_key, struct slice object)
 {
+    bool is_carried = false;
+
     batch->open++;
-    if (node_misplaced_carry(node, row_key, object,
-                             (uint16_t)(batch - node->state.rounds->batches + 1)))
-        return true;
-    batch->open--;
-    return false;
+    node_ask_hooks(is_carried, carries_row, node, row_key, object, (uint16_t)(batch - node->state.rounds->batches + 1));
+    batch->open -= !is_carried;
+    return is_carried;
 }
 
 /* Starts the task of one row. False: the row key is not one of ours, or there is no room. */
@@ -362,7 +361,7 @@ void node_sync_emit(void *context, const struct sync_output *output)
         return;
     }
     if (output->kind == SYNC_PULLED || output->kind == SYNC_GIVEN) {
-        node_sync_fact(node, output);
+        node_call_hooks(synced, node, output);
         return;
     }
     fact = node_defer(node, sync_output, sizeof(*fact));
