@@ -113,6 +113,11 @@ bool buffer_append(struct buffer *buffer, const void *data, size_t size);
 uint8_t *buffer_reserve(struct buffer *buffer, size_t size);
 /* buffer_writer returns a writer over that space. Its `data` is NULL if there is none. */
 struct writer buffer_writer(struct buffer *buffer, size_t size);
+/* buffer_slice returns the bytes that a buffer holds. They are valid until it changes. */
+static inline struct slice buffer_slice(const struct buffer *buffer)
+{
+    return slice_of(buffer->data, buffer->size);
+}
 /* buffer_consume drops the first `size` bytes (at most buffer->size). */
 void buffer_consume(struct buffer *buffer, size_t size);
 /* buffer_clear forgets the bytes and keeps the room, unless it is larger than `keep_max`. */

@@ -68,7 +68,7 @@ int cli_exit_of_status(long status)
 /* What is no problem of the API: a proxy, or a port that speaks TLS. */
 static void problem_text(const struct cli *cli, const struct cli_reply *reply)
 {
-    struct slice text = slice_of(reply->body.data, reply->body.size);
+    struct slice text = buffer_slice(&reply->body);
     size_t size = 0;
     char hint[300];
 

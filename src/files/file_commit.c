@@ -139,10 +139,9 @@ static bool commit_txn(struct file_write *write, const struct change *target, st
     uint8_t keys[CHANGES_MAX][FILE_KEY_SIZE];
     struct change changes[CHANGES_MAX] = {*target};
     struct slice marker = commit_marker(write, keys[4]);
-    struct buffer closed;
+    struct buffer closed = {.max = SIZE_MAX};
     size_t count = 1;
 
-    buffer_init(&closed, SIZE_MAX);
     if (write->reserved > 0)
         changes[count++] =
             (struct change){.key = record_key(keys[0], base->bucket, RECORD_UPLOAD, write->id),

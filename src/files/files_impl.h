@@ -118,11 +118,6 @@ static inline struct slice files_ns(void)
     return slice_text(FILES_NAMESPACE);
 }
 
-static inline struct slice buffer_slice(const struct buffer *buffer)
-{
-    return slice_of(buffer->data, buffer->size);
-}
-
 /* --- file_write.c */
 /* file_write_begin initializes the private fields. */
 void file_write_begin(struct file_write *write);

@@ -64,7 +64,7 @@ struct slice proxy_cache_body(const struct proxy_visit *visit)
     if (visit->is_known || (visit->part.is_part && visit->part.size == 0))
         return SLICE_NONE;
     return visit->part.is_part ? slice_of(body->data + visit->part.first, visit->part.size)
-                               : slice_of(body->data, body->size);
+                               : buffer_slice(body);
 }
 
 /* What is left of its life, less than nothing when it is over (RFC 9211 section 2.4). */

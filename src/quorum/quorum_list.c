@@ -96,7 +96,7 @@ static void list_send(struct quorum *quorum, const struct quorum_op *op, struct 
         !listing->is_checking)
         output.gone_ms = listing->wall_ms;
     if (listing->is_checking)
-        output.keys = slice_of(listing->doubts.data, listing->doubts.size);
+        output.keys = buffer_slice(&listing->doubts);
     quorum->config.emit(quorum->config.context, &output);
 }
 
@@ -275,8 +275,7 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
 {
     struct slice bound = SLICE_NONE, key;
     struct quorum_page *pages = listing->pages;
-    struct quorum_asked asked = {
-        .keys = reader_over(slice_of(listing->doubts.data, listing->doubts.size))};
+    struct quorum_asked asked = {.keys = reader_over(buffer_slice(&listing->doubts))};
     bool is_bounded = quorum_pages_bound(pages, listing->peer_count, &bound);
     uint32_t count = 0;
 
@@ -391,7 +390,7 @@ static void list_finish(struct quorum *quorum, struct quorum_op *op, struct quor
     output->roles = roles;
     output->items = quorum->items;
     if (listing->is_packed && output->status == STATUS_OK)
-        output->object = slice_of(quorum->packed.data, quorum->packed.size);
+        output->object = buffer_slice(&quorum->packed);
     quorum->config.emit(quorum->config.context, output);
     quorum_op_free(quorum, op);
 }

@@ -153,7 +153,7 @@ static bool copy_is_deleted_by(const struct redis_copy *copy, const struct buffe
                                uint64_t expires)
 {
     struct redis_copy *scratch = redis_copy_new(SLICE_NONE, 0, copy->edit.wall_ms, 0);
-    struct reader in = reader_over(slice_of(steps->data, steps->size));
+    struct reader in = reader_over(buffer_slice(steps));
     struct slice reply;
     uint64_t work;
     bool was_absent;

@@ -87,7 +87,7 @@ bool run_apply(struct redis_run *run, struct slice name, struct slice steps,
     }
     run->writes += status == STATUS_OK;
     run->work += STEP_WORK + run->cache->work - work + (steps.size + run->answers.size) / 256;
-    in = reader_over(slice_of(run->answers.data, run->answers.size));
+    in = reader_over(buffer_slice(&run->answers));
     *answer = reader_left(&in) > 0 ? edit_take_answer(&in) : (struct edit_answer){0};
     return true;
 }

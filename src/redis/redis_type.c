@@ -69,14 +69,13 @@ static bool type_import(struct crdt_object *object, const struct dot *dot,
                                                                           : slice_text("0"),
                                  value, slice_text("ABSTTL")};
     struct redis_edit edit = type_edit(call);
-    struct buffer steps, reply;
+    struct buffer steps = {.max = VALUE_SIZE_MAX + REDIS_ARG_SIZE * 8},
+                  reply = {.max = VALUE_SIZE_MAX};
     bool is_restored = false;
 
     crdt_object_clear(object);
     if (value.size == 2 && value.data[0] == '-') /* $-1: the key does not exist */
         return true;
-    buffer_init(&steps, VALUE_SIZE_MAX + REDIS_ARG_SIZE * 8);
-    buffer_init(&reply, VALUE_SIZE_MAX);
     if (value.size > 0 && redis_step_put(&steps, EDIT_CALL, false, args, 5)) {
         /* The object may point into the steps, so they must live as long as it does. */
         edit.steps = slice_of(

@@ -246,7 +246,7 @@ static struct sql_cell document_cell(struct sql_extractor *x, uint32_t column,
         return date_cell(x->winner.expires, into);
     case SQL_FIELDS:
         return (struct sql_cell){.type = x->names.size ? SQLITE_TEXT : SQLITE_NULL,
-                                 .bytes = slice_of(x->names.data, x->names.size)};
+                                 .bytes = buffer_slice(&x->names)};
     default:
         return field_cell(x, column);
     }

@@ -564,10 +564,9 @@ enum sql_plan_result sql_plan(struct sql_plan *plan, struct sql_engine *engine,
                               struct buffer *columns, struct sql_input **wanted)
 {
     sqlite3_stmt *statement;
-    struct buffer scans;
+    struct buffer scans = {.max = SQL_VALUE_MAX};
 
     *wanted = NULL;
-    buffer_init(&scans, SQL_VALUE_MAX);
     plan_forget_maps(plan);
     for (uint32_t t = 0; t < SQL_TABLES_MAX; t++) {
         struct sql_table *table = &plan->inputs[t].table;

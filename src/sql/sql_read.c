@@ -251,8 +251,7 @@ static bool reading_indexed(struct reading *reading)
     reading->is_stopped = false;
     if (!keys)
         return false;
-    for (struct reader in = reader_over(slice_of(reading->names.data, reading->names.size));
-         reader_left(&in) > 0;)
+    for (struct reader in = reader_over(buffer_slice(&reading->names)); reader_left(&in) > 0;)
         keys[count++] = read_slice(&in, read_u16(&in));
     qsort(keys, count, sizeof(*keys), name_compare);
     reading->visit = reading_row;

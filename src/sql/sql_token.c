@@ -362,11 +362,10 @@ static bool text_bind(struct sql_text *bound, const struct sql_text *text,
 bool sql_bind(struct sql_plan *plan, struct slice params, struct sql_error *error)
 {
     struct parameters values = {.scratch = malloc(params.size + 1)};
-    struct buffer scans;
+    struct buffer scans = {.max = SQL_VALUE_MAX};
     struct jsonscan scan;
     bool is_ok = values.scratch != NULL;
 
-    buffer_init(&scans, SQL_VALUE_MAX);
     values.is_named = jsonscan_open(&scan, params, '{');
     if (values.is_named || jsonscan_open(&scan, params, '['))
         for (; is_ok && jsonscan_next(&scan); values.count++)

@@ -192,10 +192,9 @@ bool sql_json_redis(struct sql_json *json, struct slice body)
 {
     struct allocation *first = NULL;
     struct redis_edit edit = {.alloc = json_allocate, .context = &first};
-    struct buffer reply;
+    struct buffer reply = {.max = SQL_VALUE_MAX};
     bool is_ok;
 
-    buffer_init(&reply, SQL_VALUE_MAX);
     json->text.size = 0;
     is_ok = redis_show(body, &edit, &reply) &&
             json_resp(json, &(struct reader){.data = reply.data, .size = reply.size});

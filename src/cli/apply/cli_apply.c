@@ -149,12 +149,11 @@ int cli_apply(struct cli *cli)
 {
     struct apply apply = {.cli = cli, .path = cli->arguments[0]};
     bool is_json = cli->is_json;
-    struct buffer file;
+    struct buffer file = {.max = APPLY_FILE_MAX};
     int code;
 
     cli->is_json = false; /* the steps must not print JSON documents of their own */
-    buffer_init(&file, APPLY_FILE_MAX);
-    code = cli_read_file(apply.path, &file) ? cli_apply_read(&apply, slice_of(file.data, file.size))
+    code = cli_read_file(apply.path, &file) ? cli_apply_read(&apply, buffer_slice(&file))
                                             : CLI_FAILURE;
     code = code == CLI_DONE ? apply_plan(&apply) : code;
     if (code == CLI_DONE)

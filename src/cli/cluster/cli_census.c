@@ -54,7 +54,7 @@ json_t *cli_census(const struct cli *cli, unsigned *percent)
         snprintf(path, sizeof(path), "/v1/backup?timeout=2s%s%s", next[0] ? "&after=" : "", next);
         is_good = cli_ask(cli, &request, &reply) == CLI_DONE && reply.status == 200;
         if (is_good) {
-            cli_census_note(names, slice_of(reply.body.data, reply.body.size));
+            cli_census_note(names, buffer_slice(&reply.body));
             if (sscanf(reply.partitions, "%lu/%lu", &done, &total) == 2 && done < total)
                 *percent = (unsigned)(done * 100 / total);
             if (!reply.next[0])

@@ -80,10 +80,9 @@ static bool cert_read(const char *path, struct buffer *text)
 static int cert_take(json_t *body, const char *path, const struct buffer *text,
                      enum cli_pem_kind kind)
 {
-    struct buffer pem;
+    struct buffer pem = {.max = CERT_FILE_MAX};
     int count;
 
-    buffer_init(&pem, CERT_FILE_MAX);
     count = cli_pem_extract(path, (const char *)text->data, kind, &pem);
     if (count > 0)
         (void)json_object_set_new(body, kind == CLI_PEM_KEY ? "key" : "chain",
@@ -109,10 +108,9 @@ static int cert_take(json_t *body, const char *path, const struct buffer *text,
 static int cert_body(const struct cli *cli, json_t *body)
 {
     const char *chain = cli->arguments[0], *key = cli->arguments[cli->argument_count - 1];
-    struct buffer text;
+    struct buffer text = {.max = CERT_FILE_MAX};
     int code;
 
-    buffer_init(&text, CERT_FILE_MAX);
     code = cert_read(chain, &text) ? cert_take(body, chain, &text, CLI_PEM_CHAIN) : CLI_USAGE;
     if (code == CLI_DONE && strcmp(chain, key) != 0) {
         text.size = 0;

@@ -65,7 +65,7 @@ static bool risk_list(const struct cli *cli, struct forget_risk *risk)
         cli_url(path, "/v1/backup?timeout=30s&degraded=true", SLICE_NONE);
         cli_url_param(path, "after", next[0] ? next : NULL);
         is_good = cli_ask(&patient, &request, &reply) == CLI_DONE && reply.status == 200;
-        in = reader_over(slice_of(reply.body.data, reply.body.size));
+        in = reader_over(buffer_slice(&reply.body));
         while (is_good && row_read(&in, &row) == STATUS_OK)
             risk_add(risk, &row);
         is_last = !reply.next[0];

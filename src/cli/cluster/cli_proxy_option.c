@@ -146,14 +146,13 @@ static int flag_add_users(json_t *users, const char *text)
 {
     size_t before = json_object_size(users);
     struct slice lines, line;
-    struct buffer file;
+    struct buffer file = {.max = FILE_MAX};
     int code;
 
     if (text[0] != '@')
         return cli_route_user_add(users, slice_text(text));
-    buffer_init(&file, FILE_MAX);
     code = cli_read_file(text + 1, &file) ? CLI_DONE : CLI_FAILURE;
-    lines = slice_skip_bom(slice_of(file.data, file.size));
+    lines = slice_skip_bom(buffer_slice(&file));
     while (code == CLI_DONE && route_line_next(&lines, &line))
         if (line.size > 0 && line.data[0] != '#')
             code = cli_route_user_add(users, line);
@@ -185,10 +184,9 @@ static int flag_read_list(const struct cli *cli, enum cli_option option, json_t 
 
 static int flag_read_file(const char *path, json_t **value)
 {
-    struct buffer file;
+    struct buffer file = {.max = FILE_MAX};
     bool is_read;
 
-    buffer_init(&file, FILE_MAX);
     is_read = cli_read_file(path, &file);
     if (is_read)
         *value = json_stringn(file.size > 0 ? (const char *)file.data : "", file.size);

@@ -73,7 +73,7 @@ int cli_members(struct cli *cli)
 static int health_json(const struct cli_reply *reply)
 {
     json_t *checks = json_object();
-    struct slice text = slice_of(reply->body.data, reply->body.size);
+    struct slice text = buffer_slice(&reply->body);
 
     while (text.size > 0) {
         const uint8_t *end = memchr(text.data, '\n', text.size);

@@ -32,8 +32,7 @@ static int list_check_running(const struct cli *cli, const char *name, struct cr
     code = cli_ask(cli, &(struct cli_request){.method = "GET", .path = path}, &reply);
     if (code == CLI_DONE && reply.status != 200)
         code = cli_problem(cli, &reply);
-    else if (code == CLI_DONE &&
-             cron_record_decode(slice_of(reply.body.data, reply.body.size), job) &&
+    else if (code == CLI_DONE && cron_record_decode(buffer_slice(&reply.body), job) &&
              list_running(job) && list_running(job)->token == token) {
         list_running(job)->state = CRON_INTERRUPTED;
         job->failed++;

@@ -119,7 +119,7 @@ static bool cron_read(struct cron *cron)
 
     cron->now = cron_record_now(&reply);
     snprintf(cron->etag, sizeof(cron->etag), "%s", exists ? reply.etag : "");
-    if (exists && !cron_record_decode(slice_of(reply.body.data, reply.body.size), &cron->job))
+    if (exists && !cron_record_decode(buffer_slice(&reply.body), &cron->job))
         cron->exit_code =
             cli_fail(CLI_FAILURE, "upgrade this program, or run `gossamer cron rm NS/NAME`",
                      "the record of %s has an unknown format", cron->name);

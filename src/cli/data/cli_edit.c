@@ -198,8 +198,7 @@ static int edit_write(struct cli *cli, const char *path, const struct cli_reply 
         .if_match = shown->etag[0] ? shown->etag : NULL,
         .is_new = !shown->etag[0]};
     int code = cli_editor_check(cli, request.type,
-                                shown->status == 200 ? slice_of(shown->body.data, shown->body.size)
-                                                     : SLICE_NONE,
+                                shown->status == 200 ? buffer_slice(&shown->body) : SLICE_NONE,
                                 request.body);
 
     return code == CLI_DONE ? cli_rewrite(cli, &request, request.if_match, "stored") : code;
@@ -230,7 +229,7 @@ int cli_edit(struct cli *cli)
 {
     char path[CLI_URL_MAX], file[CLI_EDIT_PATH] = "";
     struct cli_request request = {.method = "GET", .path = path, .expected = 404};
-    struct buffer text;
+    struct buffer text = {.max = CLI_BODY_MAX};
     struct cli_reply reply = {0};
     int code = cli_key_path(cli, path);
 
@@ -241,14 +240,13 @@ int cli_edit(struct cli *cli)
                         cli->arguments[0], reply.siblings);
     if (code == CLI_DONE && reply.status == 200)
         code = edit_refuse_file(cli);
-    buffer_init(&text, CLI_BODY_MAX);
     if (code == CLI_DONE && reply.status == 200)
         (void)buffer_append(&text, reply.body.data, reply.body.size);
     if (code == CLI_DONE)
         code = cli_editor(&text, file);
     if (code == CLI_DONE &&
         slice_equal(slice_of(text.data, text.size),
-                    reply.status == 200 ? slice_of(reply.body.data, reply.body.size) : SLICE_NONE))
+                    reply.status == 200 ? buffer_slice(&reply.body) : SLICE_NONE))
         fputs("nothing was changed\n", stderr);
     else if (code == CLI_DONE)
         code = edit_write(cli, path, &reply, &text);

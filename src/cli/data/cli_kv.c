@@ -48,7 +48,7 @@ static int kv_ask(const struct cli *cli, struct cli_request *request, struct cli
 /* A value for who sits there; files and pipes get the bytes alone. */
 static void kv_show(const struct cli *cli, const struct cli_reply *reply)
 {
-    struct slice value = slice_of(reply->body.data, reply->body.size);
+    struct slice value = buffer_slice(&reply->body);
 
     if (value.size > 0 && memchr(value.data, 0, value.size)) {
         fprintf(stderr,
@@ -209,7 +209,7 @@ bool cli_value(const char *value, struct buffer *file, struct cli_request *reque
                   stderr);
         return false;
     }
-    request->body = slice_of(file->data, file->size);
+    request->body = buffer_slice(file);
     return true;
 }
 
@@ -218,12 +218,11 @@ int cli_kv_put(struct cli *cli)
     const char *value = cli->argument_count > 1 ? cli->arguments[1] : "-";
     struct cli_request request = {.method = "PUT"};
     char path[CLI_URL_MAX];
-    struct buffer file;
+    struct buffer file = {.max = CLI_BODY_MAX};
     int code = cli_key_path(cli, path);
 
     if (code != CLI_DONE)
         return code;
-    buffer_init(&file, CLI_BODY_MAX);
     code = cli_value(value, &file, &request) ? kv_replace(cli, &request) : CLI_FAILURE;
     if (code == CLI_DONE && cli->argument_count == 1 && request.body.size == 0)
         fputs("note: the value is empty: no value was given, and standard input was empty\n",

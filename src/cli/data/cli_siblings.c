@@ -105,12 +105,10 @@ static int siblings_merge(struct cli *cli, const char *path, const struct cli_si
 {
     const struct cli_sibling *like = siblings_longest(siblings);
     char file[CLI_EDIT_PATH] = "";
-    struct buffer text, shown;
+    struct buffer text = {.max = CLI_BODY_MAX}, shown = {.max = CLI_BODY_MAX};
     struct slice merged;
     int code = CLI_DONE;
 
-    buffer_init(&text, CLI_BODY_MAX);
-    buffer_init(&shown, CLI_BODY_MAX);
     if (!cli_siblings_mark(siblings, &text) || !buffer_append(&shown, text.data, text.size))
         code = cli_fail(CLI_USAGE, "choose one with --keep N", "only text values can be merged");
     if (code == CLI_DONE)
@@ -124,7 +122,7 @@ static int siblings_merge(struct cli *cli, const char *path, const struct cli_si
         code = cli_editor_check(cli, like->type, like->text, merged);
     if (code == CLI_DONE)
         code = siblings_write(cli, path, siblings, &merged, like);
-    cli_editor_end(file, code == CLI_DONE || slice_equal(merged, slice_of(shown.data, shown.size)));
+    cli_editor_end(file, code == CLI_DONE || slice_equal(merged, buffer_slice(&shown)));
     buffer_close(&shown);
     buffer_close(&text);
     return code;
@@ -135,10 +133,9 @@ static int siblings_replace(struct cli *cli, const char *path, const struct cli_
                             const char *value)
 {
     struct cli_request request;
-    struct buffer file;
+    struct buffer file = {.max = CLI_BODY_MAX};
     int code = CLI_FAILURE;
 
-    buffer_init(&file, CLI_BODY_MAX);
     if (cli_value(value, &file, &request))
         code = siblings_write(cli, path, siblings, &request.body, siblings_longest(siblings));
     buffer_close(&file);

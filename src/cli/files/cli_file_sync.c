@@ -127,7 +127,7 @@ static bool sync_matches_key(struct file_client *client, const struct sync *sync
     is_read = cli_file_try(client, &request, &reply) == 200;
     if (strcmp(reply.type, FILE_MANIFEST_TYPE) == 0) {
         snprintf(remote, sizeof(remote), "%s", etag);
-        is_read = is_read && sync_md5_of_parts(fd, slice_of(reply.body.data, reply.body.size),
+        is_read = is_read && sync_md5_of_parts(fd, buffer_slice(&reply.body),
                                                strtoul(strchr(etag, '-') + 1, NULL, 10), &md5);
     } else {
         (void)MD5Data(reply.body.data, reply.body.size, remote);

@@ -74,7 +74,7 @@ static int route_read_latest(struct site *site, char id[SITE_ID_SIZE + 1])
                             (struct cli_request){.method = "GET"}, &reply, 404);
 
     id[0] = 0;
-    if (reply.status == 200 && site_is_id(slice_of(reply.body.data, reply.body.size)))
+    if (reply.status == 200 && site_is_id(buffer_slice(&reply.body)))
         snprintf(id, SITE_ID_SIZE + 1, "%.*s", (int)SITE_ID_SIZE, (const char *)reply.body.data);
     cli_reply_close(&reply);
     return code;

@@ -61,7 +61,7 @@ struct slice cli_query_bytes(struct slice cell, struct buffer *space)
     if (into && jsonscan_open(&scan, cell, '{') && jsonscan_next(&scan) &&
         scan.value.data[0] == '"' &&
         cli_base64_read(slice_of(scan.value.data + 1, scan.value.size - 2), space))
-        return slice_of(space->data, space->size);
+        return buffer_slice(space);
     (void)cli_fail(CLI_FAILURE, NULL, into ? "the response has an invalid cell" : "out of memory");
     return SLICE_NONE;
 }
@@ -323,14 +323,13 @@ int cli_query_run(const struct cli *cli, const struct cli_query *query)
                                   .taker = &stream,
                                   .stops = query_stops};
     struct cli_reply reply = {0};
-    struct buffer body;
+    struct buffer body = {.max = CLI_BODY_MAX};
     int code;
 
     snprintf(path, sizeof(path), "/v1/sql?timeout=%ldms%s%s%s", timeout_ms,
              cli->options[OPTION_PARTIAL] ? "&partial=true" : "",
              cli->options[OPTION_AT] ? "&at=" : "",
              cli->options[OPTION_AT] ? cli->options[OPTION_AT] : "");
-    buffer_init(&body, CLI_BODY_MAX);
     buffer_init(&stream.line, SQL_LINE_MAX);
     query_is_interrupted = 0;
     query_watchdog.checked_s = cli_now_s();
@@ -338,7 +337,7 @@ int cli_query_run(const struct cli *cli, const struct cli_query *query)
     query_watchdog.limit_s = (double)timeout_ms / 1000 + QUERY_GRACE_S;
     code = query_body(cli, query, &body) ? CLI_DONE
                                          : cli_fail(CLI_FAILURE, NULL, "the statement is too long");
-    request.body = slice_of(body.data, body.size);
+    request.body = buffer_slice(&body);
     if (code == CLI_DONE)
         code = cli_ask(cli, &request, &reply);
     query_clear_bar(&stream);

@@ -135,11 +135,10 @@ int cli_sql_run(const struct cli *cli, const char *sql)
 
 static int sql_from_input(const struct cli *cli)
 {
-    struct buffer input;
+    struct buffer input = {.max = STATEMENT_MAX};
     struct slice text;
     int code = CLI_FAILURE;
 
-    buffer_init(&input, STATEMENT_MAX);
     if (cli_read_file("-", &input) && buffer_append(&input, "", 1)) {
         text = slice_of(input.data, input.size - 1);
         (void)cli_encoding_mark(&text);

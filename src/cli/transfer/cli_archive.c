@@ -354,7 +354,7 @@ static bool archive_fill(struct archive *archive, uint32_t *raw_size)
 /* Checks the block in `packed` and unpacks it. */
 static bool archive_unpack(struct archive *archive, uint32_t raw_size)
 {
-    struct slice block = slice_of(archive->packed.data, archive->packed.size);
+    struct slice block = buffer_slice(&archive->packed);
     struct hash16 check = archive_check(archive, block);
     size_t size = block.size - ARCHIVE_BLOCK_HEAD;
     uint8_t digest[ARCHIVE_DIGEST_SIZE], *room;
@@ -411,7 +411,7 @@ enum status archive_next(struct archive *archive, enum archive_kind *kind, struc
     if (!archive_fill(archive, &raw_size) || !archive_unpack(archive, raw_size))
         return STATUS_BAD;
     *kind = (enum archive_kind)archive->packed.data[0];
-    *bytes = slice_of(archive->raw.data, archive->raw.size);
+    *bytes = buffer_slice(&archive->raw);
     if (*kind == ARCHIVE_END)
         return archive_is_complete(archive, *bytes) ? STATUS_END : STATUS_BAD;
     if (*kind == ARCHIVE_ROWS && !archive_count(archive, *bytes))

@@ -164,7 +164,7 @@ static enum status chain_gather(struct chain_reader *chain, enum archive_kind *k
     chain->ahead = item;
     chain->has_ahead = block->size > 0;
     *kind = chain->has_ahead ? ARCHIVE_ROWS : item.kind;
-    *bytes = chain->has_ahead ? slice_of(block->data, block->size) : item.bytes;
+    *bytes = chain->has_ahead ? buffer_slice(block) : item.bytes;
     return chain->has_ahead ? STATUS_OK : item.status;
 }
 

@@ -202,7 +202,7 @@ static int convert_value(struct convert *convert, const json_t *item)
     else if (code == CLI_DONE && reply.status >= 400 && reply.status != 404) /* 404: it has gone */
         code = cli_problem(convert->cli, &reply);
     else if (code == CLI_DONE && reply.status < 300)
-        code = convert_put(convert, item, slice_of(reply.body.data, reply.body.size), &reply);
+        code = convert_put(convert, item, buffer_slice(&reply.body), &reply);
     cli_reply_close(&reply);
     return code;
 }

@@ -58,8 +58,7 @@ static bool converted_select(struct cli_converted *job, const struct row *row,
 
 static int converted_restore(const struct cli *cli, struct cli_converted *job, struct buffer *rows)
 {
-    const struct op op = {.kind = OP_RESTORE,
-                          .restore = {slice_of(rows->data, rows->size), job->replace}};
+    const struct op op = {.kind = OP_RESTORE, .restore = {buffer_slice(rows), job->replace}};
     struct cli_exchange exchange;
     const struct result_restore *counts = &exchange.result.restore;
     int code = cli_op_run(cli, &op, &exchange);
@@ -110,7 +109,7 @@ int cli_convert_rows(const struct cli *cli, struct cli_converted *job)
         code = cli_ask_patiently(cli, &request, &reply);
         job->is_forbidden = reply.status == 403;
         if (code == CLI_DONE && !job->is_forbidden)
-            code = cli_convert_page(cli, job, slice_of(reply.body.data, reply.body.size));
+            code = cli_convert_page(cli, job, buffer_slice(&reply.body));
         snprintf(next, sizeof next, "%s", reply.next);
         cli_reply_close(&reply);
     } while (code == CLI_DONE && next[0]);

@@ -50,13 +50,12 @@ bool cli_encoding_read(struct slice text, const char *encoding, struct buffer *i
 
 bool cli_encoding_has(const char *encoding, char c, const char *text)
 {
-    struct buffer into;
+    struct buffer into = {.max = 16};
     size_t bad;
     bool is_so;
 
-    buffer_init(&into, 16);
     is_so = cli_encoding_read(slice_of(&c, 1), encoding, &into, &bad) &&
-            slice_equal(slice_of(into.data, into.size), slice_text(text));
+            slice_equal(buffer_slice(&into), slice_text(text));
     buffer_close(&into);
     return is_so;
 }

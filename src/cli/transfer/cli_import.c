@@ -372,18 +372,17 @@ static int import_open(struct import *import, const struct cli *cli, struct buff
     import->json_fields = import_fields(cli, "Content-Type: application/json");
     import->binary_fields = import_fields(cli, "Content-Type: application/octet-stream");
     curl_multi_setopt(import->multi, CURLMOPT_MAXCONNECTS, (long)transfers * 2);
-    return cli_source_read(&import->source, cli, slice_of(file->data, file->size));
+    return cli_source_read(&import->source, cli, buffer_slice(file));
 }
 
 int cli_kv_import(struct cli *cli)
 {
     struct import *import = calloc(1, sizeof(*import));
-    struct buffer file;
+    struct buffer file = {.max = IMPORT_FILE_MAX};
     int code;
 
     if (!import)
         return cli_out_of_memory();
-    buffer_init(&file, IMPORT_FILE_MAX);
     code = import_open(import, cli, &file);
     if (code == CLI_DONE)
         code =

@@ -216,7 +216,7 @@ static int restore_consul_keys(struct restore *restore, struct slice rows)
             code = cli_out_of_memory();
     }
     if (code == CLI_DONE)
-        code = cli_listeners_copy(listeners, slice_of(taken.data, taken.size),
+        code = cli_listeners_copy(listeners, buffer_slice(&taken),
                                   restore->flow.is_replacing ? restore->flow.number : 0);
     if (code == CLI_DONE && listeners->is_in_place) {
         restore->flow.rows += count;

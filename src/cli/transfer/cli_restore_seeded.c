@@ -48,7 +48,7 @@ static bool seeded_is_same_cluster(const struct cli *cli, const json_t *header)
 
 void cli_seeded_report(const struct cli_seeded *seeded, const struct cli *cli, const json_t *header)
 {
-    struct reader in = reader_over(slice_of(seeded->sketches.data, seeded->sketches.size));
+    struct reader in = reader_over(buffer_slice(&seeded->sketches));
     bool may_be_retried = seeded->retries_until_ms > cli_cluster_ms();
     char until[24];
 

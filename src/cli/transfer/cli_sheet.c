@@ -318,8 +318,7 @@ static int sheet_object(struct sheet *sheet, struct cli_record *record)
     }
     record->is_json = true;
     if (code == CLI_DONE && is_open && buffer_append(&object, "}", 1))
-        record->value =
-            cli_records_keep(&sheet->source->records, slice_of(object.data, object.size));
+        record->value = cli_records_keep(&sheet->source->records, buffer_slice(&object));
     buffer_close(&object);
     return code;
 }

@@ -217,7 +217,7 @@ static bool source_ends(struct cli_source *source)
     is_good = is_good && buffer_append(&clean, text.data + from, text.size - from);
     buffer_close(&source->decoded);
     source->decoded = clean;
-    source->text = slice_of(clean.data, clean.size);
+    source->text = buffer_slice(&clean);
     return is_good;
 }
 
@@ -419,12 +419,11 @@ static int source_decode(struct cli_source *source)
 
     buffer_init(&source->decoded, text.size * 4 + 4);
     if (!cli_encoding_read(text, source->encoding, &source->decoded, &bad))
-        return bad == SIZE_MAX
-                   ? cli_fail(CLI_FAILURE, "`iconv -l` lists the supported encodings",
-                              "unknown encoding \"%s\"", source->encoding)
-                   : source_undecoded(source, slice_of(source->decoded.data, source->decoded.size),
-                                      text.data[bad], "not valid");
-    source->text = slice_of(source->decoded.data, source->decoded.size);
+        return bad == SIZE_MAX ? cli_fail(CLI_FAILURE, "`iconv -l` lists the supported encodings",
+                                          "unknown encoding \"%s\"", source->encoding)
+                               : source_undecoded(source, buffer_slice(&source->decoded),
+                                                  text.data[bad], "not valid");
+    source->text = buffer_slice(&source->decoded);
     (void)cli_encoding_mark(&source->text); /* of UTF-16, read as such */
     return source_doubt(source);
 }

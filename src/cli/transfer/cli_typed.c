@@ -132,7 +132,7 @@ static struct slice typed_value(struct typed *typed, struct cli_record *record)
         return cli_records_keep_base64(records,
                                        typed_text(typed, typed->builtins[BUILTIN_VALUE_B64]));
     if (typed->document.size > 0)
-        value = slice_of(typed->document.data, typed->document.size);
+        value = buffer_slice(&typed->document);
     else if (typed->builtins[BUILTIN_VALUE] == TYPED_NONE)
         value = slice_text("{}");
     record->is_json = cli_is_container(value);

@@ -127,7 +127,7 @@ static bool https_receive(struct host_https *request, SSL *ssl)
     size_t end, taken, kept;
 
     while (status == STATUS_INCOMPLETE && https_read(request, ssl))
-        status = proxy_answer_read(head, slice_of(in->data, in->size));
+        status = proxy_answer_read(head, buffer_slice(in));
     if (status != STATUS_OK)
         return https_fail(request, "no valid response",
                           status == STATUS_BAD ? head->fault

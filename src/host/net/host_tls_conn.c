@@ -157,7 +157,7 @@ void host_tls_end(struct host_tls_conn *conn)
 
 struct slice host_tls_output(const struct host_tls_conn *conn)
 {
-    return slice_of(conn->output.data, conn->output.size);
+    return buffer_slice(&conn->output);
 }
 
 void host_tls_sent(struct host_tls_conn *conn, size_t size)
