@@ -135,8 +135,6 @@ instant swim_deadline(const struct swim *swim);
  * into the table until the next call that takes `now`. */
 unsigned swim_piggyback(struct swim *swim, uint64_t to, size_t room, struct message *into,
                         unsigned max);
-/* swim_message_size bounds the bytes of an encoded UPDATE or SELF from above. */
-size_t swim_message_size(const struct message *message);
 /* Tables are compared by ranges: ids that begin with the same 6 bits. */
 #define TABLE_RANGES 64u
 #define TABLE_RANGES_ALL UINT64_MAX

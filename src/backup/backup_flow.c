@@ -4,7 +4,8 @@
 
 #include "backup_impl.h"
 
-bool backup_is_waiting(const struct backup_flow *flow)
+/* backup_is_waiting returns whether the flow has an op or has failed. */
+static bool backup_is_waiting(const struct backup_flow *flow)
 {
     return flow->handle || flow->outcome != BACKUP_OK;
 }

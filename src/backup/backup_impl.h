@@ -62,8 +62,6 @@ typedef void backup_handler(struct backup_flow *flow, const struct result *resul
 
 /* backup_run calls `work` until there is an op, and returns whether there is one. */
 bool backup_run(struct backup_flow *flow, void (*work)(struct backup_flow *flow));
-/* backup_is_waiting returns whether the flow has an op or has failed. */
-bool backup_is_waiting(const struct backup_flow *flow);
 /* backup_ask prepares an op. `handle` receives its result, unless that is an error. */
 void backup_ask(struct backup_flow *flow, const struct op *op, backup_handler *handle);
 /* backup_ask_row reads one row at a quorum. With a snapshot, it also finds a chunk that was deleted

@@ -16,7 +16,8 @@ static int rows_compare(const struct catalog_entry *a, const struct catalog_entr
     return slice_compare(a->shown.id, b->shown.id);
 }
 
-uint32_t catalog_rows_search(const struct catalog_rows *rows, const struct catalog_entry *entry)
+static uint32_t catalog_rows_search(const struct catalog_rows *rows,
+                                    const struct catalog_entry *entry)
 {
     uint32_t at;
 

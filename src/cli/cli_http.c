@@ -23,7 +23,8 @@ static bool peer_is_port(const char *host, int size)
     return size > 0 && digits == size;
 }
 
-bool cli_peer_parse(struct slice text, struct cli_peer *peer)
+/* cli_peer_parse reads http://host:port, host:port or unix:/path. */
+static bool cli_peer_parse(struct slice text, struct cli_peer *peer)
 {
     static const char unix_[] = "unix:", http[] = "http://", https[] = "https://";
     const char *at = (const char *)text.data, *scheme = http;

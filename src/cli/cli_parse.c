@@ -34,7 +34,8 @@ unsigned cli_distance(const char *a, const char *b)
     return rows[a_size % 3][b_size];
 }
 
-const char *cli_near(const char *word, const char *(*at)(unsigned index))
+/* cli_near returns the candidate closest to `word`, NULL if none is near. `at` yields them. */
+static const char *cli_near(const char *word, const char *(*at)(unsigned index))
 {
     const char *best = NULL;
     unsigned best_distance = strlen(word) < 4 ? 2 : 3; /* below: near enough */
@@ -192,7 +193,7 @@ static void help_options(const struct cli_command *command, cli_option_set optio
     }
 }
 
-void cli_help_command(const struct cli_command *command)
+static void cli_help_command(const struct cli_command *command)
 {
     printf("example: %s\n\n", command->example);
     printf("usage: gossamer %s%s%s [options]\n", command->words, command->arguments[0] ? " " : "",
@@ -213,7 +214,7 @@ static const char *help_example(const char *group)
     return "gossamer status";
 }
 
-void cli_help(const char *group)
+static void cli_help(const char *group)
 {
     const struct cli_command *command;
 

@@ -207,8 +207,6 @@ int cli_command_find(struct cli *cli);
 /* cli_distance counts insertions, deletions, changes and swaps of neighbours between two words (at
  * most 63 bytes). */
 unsigned cli_distance(const char *a, const char *b);
-/* cli_near returns the candidate closest to `word`, NULL if none is near. `at` yields them. */
-const char *cli_near(const char *word, const char *(*at)(unsigned index));
 /* cli_duration_ms reads "250ms", "30s", "5m"; false on anything else. */
 bool cli_duration_ms(const char *text, long *ms);
 /* cli_long_duration_ms also accepts more than seven days. */
@@ -227,8 +225,6 @@ int cli_argument_key(const struct cli *cli, struct slice *ns, struct slice *key)
 json_t *cli_comma_list(const char *text);
 /* cli_option_for describes an option as it applies to one command, or to any if that is NULL. */
 struct cli_option_row cli_option_for(const struct cli_command *command, unsigned option);
-void cli_help_command(const struct cli_command *command);
-void cli_help(const char *group);
 /* cli_manual prints gossamer(1), cli_manual_json the table of commands. */
 void cli_manual(void);
 int cli_manual_json(void);
@@ -300,8 +296,6 @@ struct cli_reply {
     char next[CLI_NEXT_MAX], partitions[32], later_rows[32]; /* of a backup */
 };
 
-/* cli_peer_parse reads http://host:port, host:port or unix:/path. */
-bool cli_peer_parse(struct slice text, struct cli_peer *peer);
 /* cli_peers_parse reads a comma separated list; 0 and a message when it is not one. */
 unsigned cli_peers_parse(const char *text, struct cli_peer peers[CLI_ADDRESSES_MAX]);
 /* cli_secure_addresses prefixes https:// to each address without a scheme at which TLS is served,

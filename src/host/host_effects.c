@@ -106,16 +106,6 @@ static void host_reply(struct host *host, const struct effect *effect)
         host_http_reply(host->http, effect->reply.ticket, effect->reply.result);
 }
 
-static void host_read_range(struct host *host, const struct effect *effect)
-{
-    host_storage_read(host->storage, effect->read.read, effect->read.is_point, &effect->read.range);
-}
-
-static void host_write_rows(struct host *host, const struct effect *effect)
-{
-    host_storage_write(host->storage, effect->write.write, effect->write.rows, effect->write.count);
-}
-
 static void host_effect_stop(struct host *host, const struct effect *effect)
 {
     enum status reason = effect->stop.reason;
@@ -171,10 +161,12 @@ static void host_effect(struct host *host, const struct effect *effect)
         host_link_stream(host->links, effect->stream.link, effect->stream.bytes);
         return;
     case EFFECT_WRITE:
-        host_write_rows(host, effect);
+        host_storage_write(host->storage, effect->write.write, effect->write.rows,
+                           effect->write.count);
         return;
     case EFFECT_READ:
-        host_read_range(host, effect);
+        host_storage_read(host->storage, effect->read.read, effect->read.is_point,
+                          &effect->read.range);
         return;
     case EFFECT_WORK:
         host_storage_work(host->storage, effect->work);

@@ -197,15 +197,6 @@ void redis_seq_write(const struct redis_seq *seq, struct writer *out)
         }
 }
 
-size_t redis_seq_inside(const struct redis_seq *seq)
-{
-    size_t size = 0;
-
-    for (uint32_t i = 0; i < seq->box_count; i++)
-        size += seq->boxes[i].page ? 0 : seq->boxes[i].size;
-    return size;
-}
-
 void redis_seq_whole(struct redis_seq *seq)
 {
     for (uint32_t i = 0; i < seq->box_count; i++)

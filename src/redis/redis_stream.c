@@ -333,7 +333,7 @@ bool stream_each_consumer(struct stream *stream, const struct stream_group *grou
 
 /* --- what is pending */
 
-struct stream_pending stream_read_pending(struct slice item)
+static struct stream_pending stream_read_pending(struct slice item)
 {
     struct stream_pending pending;
     struct reader in = reader_over(item);

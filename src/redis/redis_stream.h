@@ -94,7 +94,6 @@ struct redis_at stream_consumers(struct stream *stream, const struct stream_grou
 bool stream_each_consumer(struct stream *stream, const struct stream_group *group,
                           struct redis_at *at, struct stream_consumer *consumer);
 
-struct stream_pending stream_read_pending(struct slice item);
 bool stream_pending(const struct stream *stream, uint32_t group, stream_id id,
                     struct stream_pending *pending);
 void stream_put_pending(struct stream *stream, uint32_t group, stream_id id,

@@ -114,7 +114,7 @@ bool zset_put(struct redis_parts *zset, struct slice member, double score)
     return is_there;
 }
 
-bool zset_take(struct redis_parts *zset, struct slice member)
+static bool zset_take(struct redis_parts *zset, struct slice member)
 {
     struct redis_at at;
 

@@ -30,7 +30,6 @@ bool zset_is_sound(const struct redis_parts *zset);
 bool zset_find(const struct redis_parts *zset, struct slice member, double *score);
 /* zset_put gives a member a score, zset_take removes it; they tell whether it was there. */
 bool zset_put(struct redis_parts *zset, struct slice member, double score);
-bool zset_take(struct redis_parts *zset, struct slice member);
 /* zset_take_span removes the entries of a span, which is void then. */
 void zset_take_span(struct redis_parts *zset, const struct zset_span *span);
 /* zset_sort puts entries into the order that clients see: by score, then by member. zset_fill makes

@@ -54,7 +54,8 @@ struct message swim_statement(const struct swim *swim, uint32_t slot)
                                        .since = member->since}};
 }
 
-size_t swim_message_size(const struct message *message)
+/* swim_message_size bounds the bytes of an encoded UPDATE or SELF from above. */
+static size_t swim_message_size(const struct message *message)
 {
     if (message->kind == MESSAGE_SELF)
         return message->self.record.size + SELF_FRAMING;
@@ -71,8 +72,8 @@ static void gossip_emit(struct swim *swim, uint64_t to, const struct address *ad
                                           .count = count});
 }
 
-void swim_send(struct swim *swim, uint64_t to, const struct address *address,
-               const struct message *messages, unsigned count)
+static void swim_send(struct swim *swim, uint64_t to, const struct address *address,
+                      const struct message *messages, unsigned count)
 {
     uint32_t slot = swim_slot(swim, to);
     struct message all[4];

@@ -205,7 +205,6 @@ void swim_suspect_update(struct swim *swim, instant now, const struct swim_from 
 unsigned swim_witnesses(const struct swim *swim);
 
 /* --- swim_self.c */
-void swim_self_sign(struct swim *swim, instant now, uint64_t incarnation, uint16_t flags);
 void swim_self_accused(struct swim *swim, instant now, const struct swim_from *from,
                        uint64_t accuser, uint64_t incarnation);
 void swim_self_record(struct swim *swim, instant now, const struct self_record *record);
@@ -214,8 +213,6 @@ void swim_self_record(struct swim *swim, instant now, const struct self_record *
 void swim_emit(struct swim *swim, const struct swim_output *output);
 void swim_emit_member(struct swim *swim, uint32_t slot, int old_rank, uint64_t from);
 /* swim_send puts messages into a datagram; a receiver that is SUSPECT or DEAD hears it first. */
-void swim_send(struct swim *swim, uint64_t to, const struct address *address,
-               const struct message *messages, unsigned count);
 void swim_send_member(struct swim *swim, uint32_t slot, const struct message *messages,
                       unsigned count);
 /* swim_answer goes back the way the question came. */

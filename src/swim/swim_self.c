@@ -17,7 +17,7 @@ static void self_persist(struct swim *swim, uint64_t incarnation)
                         .kind = SWIM_SELF, .id8 = swim->self8, .incarnation = swim->persisted});
 }
 
-void swim_self_sign(struct swim *swim, instant now, uint64_t incarnation, uint16_t flags)
+static void swim_self_sign(struct swim *swim, instant now, uint64_t incarnation, uint16_t flags)
 {
     struct self_record record = {0};
     uint8_t bytes[SELF_RECORD_SIZE_MAX];

@@ -110,7 +110,8 @@ static int sql_finish(void *context)
     return code;
 }
 
-int cli_sql_run(const struct cli *cli, const char *sql)
+/* cli_sql_run runs a statement (NULL: --map and --reduce) and prints the result as -o requires. */
+static int cli_sql_run(const struct cli *cli, const char *sql)
 {
     const char *format = cli->options[OPTION_OUTPUT] ? cli->options[OPTION_OUTPUT] : "table";
     struct sql_output output = {.is_terminal = isatty(STDOUT_FILENO), .is_array = cli->is_json};

@@ -67,8 +67,6 @@ size_t cli_grid_fit(struct slice text, size_t *width);
 
 /* --- statements (cli_sql.c, cli_prompt.c) */
 
-/* cli_sql_run runs a statement (NULL: --map and --reduce) and prints the result as -o requires. */
-int cli_sql_run(const struct cli *cli, const char *sql);
 /* cli_prompt reads statements from the terminal and passes each to `run`, until the input ends. */
 int cli_prompt(const struct cli *cli, int (*run)(const struct cli *cli, const char *sql));
 
