@@ -68,7 +68,7 @@ void host_wake_loop(void *context)
     ev_async_send(host->loop, &host->wake);
 }
 
-static void host_storage_event(void *context, struct event *event)
+void host_step_callback(void *context, struct event *event)
 {
     host_step(context, event);
 }
@@ -76,7 +76,7 @@ static void host_storage_event(void *context, struct event *event)
 void host_poll_storage(struct host *host)
 {
     uint32_t count =
-        host_storage_poll(host->storage, HOST_COMPLETIONS_MAX, host_storage_event, host);
+        host_storage_poll(host->storage, HOST_COMPLETIONS_MAX, host_step_callback, host);
 
     if (count == HOST_COMPLETIONS_MAX)
         host_wake_loop(host); /* the rest comes in the next turn */

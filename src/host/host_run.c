@@ -123,11 +123,6 @@ static int host_start_node(struct host *host, const struct host_sockets *sockets
     return HOST_EXIT_FAILURE;
 }
 
-static void host_step_checked(void *context, struct event *event)
-{
-    host_step(context, event);
-}
-
 /* The sockets are taken over by the three that use them. */
 static int host_start_rooms(struct host *host, struct host_sockets *sockets, const char *token)
 {
@@ -237,7 +232,7 @@ static int host_start_services(struct host *host)
     host->checks = host_checks_open(&(struct host_check_config){.loop = host->loop,
                                                                 .catalog = node_catalog(host->node),
                                                                 .config = host->config,
-                                                                .done = host_step_checked,
+                                                                .done = host_step_callback,
                                                                 .context = host});
     host->services = host_services_open(host);
     host->order = host_order_open(host);

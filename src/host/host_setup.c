@@ -97,17 +97,6 @@ struct host_storage_config host_setup_storage(struct host *host)
     };
 }
 
-static uint8_t host_log2(uint64_t power)
-{
-    uint8_t bits = 0;
-
-    while (power > 1) {
-        power >>= 1;
-        bits++;
-    }
-    return bits;
-}
-
 static uint16_t host_http_port(const struct host_sockets *sockets)
 {
     for (unsigned i = 0; i < sockets->http_count; i++)
@@ -249,7 +238,7 @@ struct node_config host_setup_node(struct host *host, const struct host_sockets 
         .replicas = (uint8_t)host_number(host, SETTING_DEFAULTS_REPLICAS),
         .defaults = host_defaults(host),
         .strong_ns = host_strong_ns(host),
-        .partition_bits = host_log2(host_number(host, SETTING_CLUSTER_PARTITIONS)),
+        .partition_bits = (uint8_t)__builtin_ctzll(host_number(host, SETTING_CLUSTER_PARTITIONS)),
         .seeds = host->seeds,
         .are_seeds_volatile = host->are_seeds_volatile,
         .members_max = MEMBERS_MAX,
@@ -271,67 +260,54 @@ struct node_config host_setup_node(struct host *host, const struct host_sockets 
     return node;
 }
 
+static struct node *host_node(void *context)
+{
+    return ((struct host *)context)->node;
+}
+
 static uint32_t host_distance_to(void *context, uint64_t id8)
 {
-    const struct host *host = context;
-
-    return node_distance(host->node, id8);
+    return node_distance(host_node(context), id8);
 }
 
 static bool host_member_at(void *context, uint32_t index, struct address *http)
 {
-    const struct host *host = context;
-
-    return node_http_at(host->node, index, http);
+    return node_http_at(host_node(context), index, http);
 }
 
 static bool host_is_ordered(void *context, struct slice ns)
 {
-    const struct host *host = context;
-
-    return node_is_ordered(host->node, ns);
+    return node_is_ordered(host_node(context), ns);
 }
 
 static bool host_is_together(void *context, struct slice ns)
 {
-    const struct host *host = context;
-
-    return node_is_together(host->node, ns);
+    return node_is_together(host_node(context), ns);
 }
 
 static bool host_takes_batches(void *context, struct slice ns)
 {
-    const struct host *host = context;
-
-    return node_takes_batches(host->node, ns);
+    return node_takes_batches(host_node(context), ns);
 }
 
 static bool host_is_out_of_quota(void *context, struct slice ns)
 {
-    const struct host *host = context;
-
-    return node_is_out_of_quota(host->node, ns);
+    return node_is_out_of_quota(host_node(context), ns);
 }
 
 static uint64_t host_quota_of(void *context, struct slice ns)
 {
-    const struct host *host = context;
-
-    return node_quota_limit(host->node, ns);
+    return node_quota_limit(host_node(context), ns);
 }
 
 static bool host_is_isolated(void *context)
 {
-    const struct host *host = context;
-
-    return node_is_isolated(host->node);
+    return node_is_isolated(host_node(context));
 }
 
 static bool host_is_joined(void *context)
 {
-    const struct host *host = context;
-
-    return node_is_joined(host->node);
+    return node_is_joined(host_node(context));
 }
 
 static bool host_is_awaited(void *context, struct slice ns)

@@ -32,6 +32,7 @@
 #define SHOWN_MAX 512u   /* and kept; SERVICE_OUTPUT_MAX of them are told to others */
 #define REPLY_MAX 64u    /* bytes of the answer to a call; it takes 7 */
 #define REDIRECTS_MAX 9L /* as in Consul, which makes at most ten requests */
+#define POST_MS 10000u   /* the timeout of host_check_post */
 #define LIBRARY "libcurl.so.4"
 
 /* Its functions that we call. */
@@ -533,6 +534,18 @@ void host_check_begin(struct host_checks *checks, const struct effect *effect, s
     ev_timer_stop(checks->config.loop, &checks->at_once);
     ev_timer_set(&checks->at_once, 0., 0.);
     ev_timer_start(checks->config.loop, &checks->at_once);
+}
+
+void host_check_post(struct host_checks *checks, uint64_t number, const char *url, const char *json)
+{
+    struct effect call = {.kind = EFFECT_CHECK,
+                          .check = {.number = number,
+                                    .target = slice_text(url),
+                                    .method = slice_text("POST"),
+                                    .headers = slice_text("Content-Type: application/json\r\n"),
+                                    .timeout_ms = POST_MS}};
+
+    host_check_begin(checks, &call, slice_text(json));
 }
 
 struct host_checks *host_checks_open(const struct host_check_config *config)

@@ -29,5 +29,8 @@ struct host_checks *host_checks_open(const struct host_check_config *config);
 void host_checks_close(struct host_checks *checks);
 /* host_check_begin performs an EFFECT_CHECK; a `body` is sent along by HTTP. */
 void host_check_begin(struct host_checks *checks, const struct effect *effect, struct slice body);
+/* host_check_post sends JSON to a URL, and reports the outcome like that of check `number`. */
+void host_check_post(struct host_checks *checks, uint64_t number, const char *url,
+                     const char *json);
 
 #endif

@@ -10,7 +10,6 @@
 #include "host_check.h"
 
 #define SEND_S 2.
-#define SEND_MS 10000u /* a message takes so long at most */
 
 struct host_otlp {
     struct host *host;
@@ -38,7 +37,6 @@ static void otlp_on_done(void *context, struct event *event)
 static void otlp_on_timer(struct ev_loop *loop, ev_timer *watcher, int events)
 {
     struct host_otlp *otlp = watcher->data;
-    struct effect call = {.kind = EFFECT_CHECK};
     char *body;
 
     (void)loop;
@@ -49,12 +47,8 @@ static void otlp_on_timer(struct ev_loop *loop, ev_timer *watcher, int events)
     body = edge_traces_otlp(otlp->host->edge, &otlp->sending);
     if (!body)
         return;
-    call.check.target = slice_text(otlp->url);
-    call.check.method = slice_text("POST");
-    call.check.headers = slice_text("Content-Type: application/json\r\n");
-    call.check.timeout_ms = SEND_MS;
     otlp->is_out = true;
-    host_check_begin(otlp->calls, &call, slice_text(body));
+    host_check_post(otlp->calls, 0, otlp->url, body);
     free(body);
 }
 

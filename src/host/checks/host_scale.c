@@ -9,7 +9,6 @@
 #include "host_check.h"
 
 #define LOOK_S 1.              /* between two looks */
-#define CALL_MS 10000u         /* a call takes so long at most */
 #define AGAIN_US INSTANT_S(10) /* until one that failed is made again */
 
 struct host_scale {
@@ -25,17 +24,12 @@ static void scale_begin(void *context, const struct scale_news *news)
     struct host *host = scale->host;
     const char *side = news->side == SCALE_ABOVE ? "above" : "below";
     char *body = edge_load_text(host->edge, news->service, side);
-    struct effect call = {.kind = EFFECT_CHECK};
 
-    call.check.number = news->number;
-    call.check.target = slice_text(host_config_text(host->config, SETTING_SERVICES_SCALE_URL));
-    call.check.method = slice_text("POST");
-    call.check.headers = slice_text("Content-Type: application/json\r\n");
-    call.check.timeout_ms = CALL_MS;
     host_log(&host->log, LEVEL_INFO,
              "calling services.scale_url: the load of %.*s is %u %%, %s the target range",
              (int)news->service.size, (const char *)news->service.data, news->load.mean, side);
-    host_check_begin(scale->calls, &call, slice_text(body ? body : ""));
+    host_check_post(scale->calls, news->number,
+                    host_config_text(host->config, SETTING_SERVICES_SCALE_URL), body ? body : "");
     free(body);
 }
 

@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -35,6 +36,17 @@ bool host_value_is_list(enum host_kind kind)
 {
     return kind == KIND_LIST || kind == KIND_ADDRESSES || kind == KIND_SEEDS || kind == KIND_TAGS ||
            kind == KIND_NETWORKS || kind == KIND_PORTS;
+}
+
+/* Writes the reason why a value is invalid, and returns false. */
+__attribute__((format(printf, 2, 3))) static bool host_invalid(char *why, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(why, HOST_WHY_SIZE, format, arguments);
+    va_end(arguments);
+    return false;
 }
 
 /* Reads leading digits; returns what follows them, NULL when there are none or too many. */
@@ -74,8 +86,7 @@ static bool host_in_range(const struct host_setting *setting, const struct host_
         snprintf(low, sizeof low, "%" PRIu64, setting->low);
         snprintf(high, sizeof high, "%" PRIu64, setting->high);
     }
-    snprintf(why, HOST_WHY_SIZE, "must be from %s to %s", low, high);
-    return false;
+    return host_invalid(why, "must be from %s to %s", low, high);
 }
 
 /* 64MiB can also be written as 64M, 64MB, 64mb and 64Mi. Ambiguous units are rejected: M might
@@ -100,32 +111,24 @@ static bool host_parse_units(const struct host_setting *setting, const char *tex
     char name[HOST_WHY_SIZE / 4];
     const char *example = is_size ? "64KiB, 1MiB or 2GiB" : "250ms, 2s, 5m, 1h or 7d";
 
-    if (!unit) {
-        snprintf(why, HOST_WHY_SIZE, "expected a %s such as %s", is_size ? "size" : "duration",
-                 example);
-        return false;
-    }
-    if (*unit == '.' || *unit == ',') {
-        snprintf(why, HOST_WHY_SIZE,
-                 "expected a whole number; for a fraction use a smaller unit, as in %s",
-                 is_size ? "1536MiB" : "1500ms");
-        return false;
-    }
+    if (!unit)
+        return host_invalid(why, "expected a %s such as %s", is_size ? "size" : "duration",
+                            example);
+    if (*unit == '.' || *unit == ',')
+        return host_invalid(why,
+                            "expected a whole number; for a fraction use a smaller unit, as in %s",
+                            is_size ? "1536MiB" : "1500ms");
     unit += strspn(unit, " ");
-    if (*unit == 0 && *number != 0) {
-        snprintf(why, HOST_WHY_SIZE, "a %s needs a unit: write it as %s",
-                 is_size ? "size" : "duration", example);
-        return false;
-    }
+    if (*unit == 0 && *number != 0)
+        return host_invalid(why, "a %s needs a unit: write it as %s", is_size ? "size" : "duration",
+                            example);
     snprintf(name, sizeof name, "%s", unit);
     if (setting->kind == KIND_RATE && strlen(name) > 2 && !strcmp(name + strlen(name) - 2, "/s"))
         name[strlen(name) - 2] = 0; /* a second, said or not */
     for (; *unit != 0 && units->name && !host_unit_is(setting, name, units->name);)
         units++;
-    if (*unit != 0 && !units->name) {
-        snprintf(why, HOST_WHY_SIZE, "unknown unit \"%.20s\": write it as %s", unit, example);
-        return false;
-    }
+    if (*unit != 0 && !units->name)
+        return host_invalid(why, "unknown unit \"%.20s\": write it as %s", unit, example);
     if (*unit != 0 && *number > UINT64_MAX / units->factor)
         *number = UINT64_MAX;
     else if (*unit != 0)
@@ -140,15 +143,11 @@ static bool host_parse_count(const struct host_setting *setting, const char *tex
 
     if (setting->choices[0] != 0 && strcasecmp(text, setting->choices) == 0)
         return true; /* 0 */
-    if (!rest || *rest != 0) {
-        snprintf(why, HOST_WHY_SIZE, "expected a whole number%s%s",
-                 setting->choices[0] != 0 ? " or " : "", setting->choices);
-        return false;
-    }
-    if (setting->kind == KIND_POWER && (*number & (*number - 1)) != 0) {
-        snprintf(why, HOST_WHY_SIZE, "must be a power of two");
-        return false;
-    }
+    if (!rest || *rest != 0)
+        return host_invalid(why, "expected a whole number%s%s",
+                            setting->choices[0] != 0 ? " or " : "", setting->choices);
+    if (setting->kind == KIND_POWER && (*number & (*number - 1)) != 0)
+        return host_invalid(why, "must be a power of two");
     return host_in_range(setting, NULL, *number, why);
 }
 
@@ -188,8 +187,7 @@ static bool host_parse_choice(const char *choices, const char *text, uint64_t *n
         at = strchr(at, '|');
         at = !at ? NULL : at + 1;
     }
-    snprintf(why, HOST_WHY_SIZE, "must be one of %s", choices);
-    return false;
+    return host_invalid(why, "must be one of %s", choices);
 }
 
 static bool host_parse_name(const char *text, char *why)
@@ -199,9 +197,8 @@ static bool host_parse_name(const char *text, char *why)
     if (size >= 1 && size <= 63 && text[0] >= 'a' && text[0] <= 'z' &&
         strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789-") == size)
         return true;
-    snprintf(why, HOST_WHY_SIZE,
-             "a name must have 1 to 63 characters from a-z, 0-9 and -, and start with a letter");
-    return false;
+    return host_invalid(
+        why, "a name must have 1 to 63 characters from a-z, 0-9 and -, and start with a letter");
 }
 
 static bool host_parse_tag(const char *text, char *why)
@@ -283,9 +280,8 @@ static bool host_parse_seed(const char *text, char *why)
     snprintf(full, sizeof full, "%.64s:1", text);
     if (text[0] == '[' && address_parse(slice_text(full), &address))
         return true;
-    snprintf(why, HOST_WHY_SIZE, "a seed must be host or host:port, without http:// or a path");
     if (strstr(text, "://"))
-        return false;
+        return host_invalid(why, "a seed must be host or host:port, without http:// or a path");
     snprintf(why, HOST_WHY_SIZE,
              "expected host or host:port, such as 10.0.0.1 or n1.example.org:7440");
     if (colon) {
@@ -293,9 +289,8 @@ static bool host_parse_seed(const char *text, char *why)
 
         if (!end || *end != 0)
             return false;
-        snprintf(why, HOST_WHY_SIZE, "invalid port %" PRIu64 ": it must be from 1 to 65535", port);
         if (port == 0 || port > UINT16_MAX)
-            return false;
+            return host_invalid(why, "invalid port %" PRIu64 ": it must be from 1 to 65535", port);
         snprintf(why, HOST_WHY_SIZE, "\"%.*s\" is neither a host name nor an address",
                  (int)(name < 100 ? name : 100), text);
     }
@@ -313,8 +308,7 @@ static bool host_parse_bool(const char *text, uint64_t *number, char *why)
             if (strcasecmp(text, words[i][*number]) == 0)
                 return true;
     *number = 0;
-    snprintf(why, HOST_WHY_SIZE, "expected true or false");
-    return false;
+    return host_invalid(why, "expected true or false");
 }
 
 void host_value_text(const struct host_setting *setting, const char *text, uint64_t number,
@@ -346,10 +340,8 @@ static bool host_parse_path(const char *text, char *why)
     if (text[0] == '~')
         snprintf(why, HOST_WHY_SIZE, "~ is not expanded here: use the full path");
     for (size_t i = 0; i < sizeof quotes / sizeof *quotes; i++)
-        if (strncmp(text, quotes[i], strlen(quotes[i])) == 0) {
-            snprintf(why, HOST_WHY_SIZE, "must not begin with a quotation mark");
-            return false;
-        }
+        if (strncmp(text, quotes[i], strlen(quotes[i])) == 0)
+            return host_invalid(why, "must not begin with a quotation mark");
     return text[0] != 0 && text[0] != '~';
 }
 

@@ -38,6 +38,13 @@ static struct host_place host_yaml_place(const struct host_yaml *yaml, struct fy
     return place;
 }
 
+/* Reports an error, and returns false. */
+static bool host_yaml_fail(struct host_yaml *yaml, const struct host_place *place, const char *text)
+{
+    host_problem(&yaml->config->problems, HOST_ERROR, place, "%s", text);
+    return false;
+}
+
 /* Refuses what was typed in another encoding: the place is that of the first such character. */
 static bool host_yaml_is_lost(struct host_yaml *yaml, struct fy_node *node, struct host_place place)
 {
@@ -75,25 +82,18 @@ static bool host_yaml_is_null(struct fy_node *node)
 static bool host_yaml_scalar(struct host_yaml *yaml, struct fy_node *node, char *into, size_t room)
 {
     struct host_place place = host_yaml_place(yaml, node);
-    struct host_problems *problems = &yaml->config->problems;
     const char *text;
     size_t size = 0;
 
-    if (!fy_node_is_scalar(node)) {
-        host_problem(problems, HOST_ERROR, &place, "expected a single value");
-        return false;
-    }
-    if (fy_node_is_alias(node)) {
-        host_problem(problems, HOST_ERROR, &place, "aliases are not allowed here");
-        return false;
-    }
+    if (!fy_node_is_scalar(node))
+        return host_yaml_fail(yaml, &place, "expected a single value");
+    if (fy_node_is_alias(node))
+        return host_yaml_fail(yaml, &place, "aliases are not allowed here");
     if (host_yaml_is_lost(yaml, node, place))
         return false;
     text = fy_node_get_scalar(node, &size);
-    if (size >= room || (size != 0 && memchr(text, 0, size))) {
-        host_problem(problems, HOST_ERROR, &place, "the value is too long");
-        return false;
-    }
+    if (size >= room || (size != 0 && memchr(text, 0, size)))
+        return host_yaml_fail(yaml, &place, "the value is too long");
     if (size != 0)
         memcpy(into, text, size);
     into[size] = 0;
@@ -306,8 +306,6 @@ static void host_yaml_root(struct host_yaml *yaml, int id, struct fy_node *root)
     struct host_place place = {.source = yaml->source, .text = yaml->text};
 
     (void)id;
-    if (host_yaml_is_null(root))
-        return;
     if (!fy_node_is_mapping(root)) {
         host_problem(&yaml->config->problems, HOST_ERROR, &place,
                      "expected settings, such as \"node: { name: n1 }\"");
@@ -341,14 +339,6 @@ void host_yaml_text(struct host_config *config, struct slice bytes, const char *
     host_yaml_read(&yaml, bytes, 0, host_yaml_root);
 }
 
-static void host_yaml_value(struct host_config *config, int id, const char *text,
-                            const char *source)
-{
-    struct host_yaml yaml = {.config = config, .source = source};
-
-    host_yaml_read(&yaml, slice_text(text), id, host_yaml_setting);
-}
-
 /* Adds each text between commas. */
 static void host_config_split(struct host_config *config, int id, const char *text,
                               const struct host_place *place)
@@ -378,7 +368,8 @@ void host_config_set(struct host_config *config, int id, const char *text, const
         host_problem(&config->problems, HOST_WARNING, &place,
                      "%s is obsolete and has no effect: %s", setting->key, setting->help);
     if (is_flow || text[0] == '"' || text[0] == '\'')
-        host_yaml_value(config, id, text, place.source);
+        host_yaml_read(&(struct host_yaml){.config = config, .source = place.source},
+                       slice_text(text), id, host_yaml_setting);
     else if (host_value_is_list(setting->kind))
         host_config_split(config, id, text, &place);
     else

@@ -121,6 +121,8 @@ struct host {
 void host_refresh(struct host *host);
 /* host_step is the one place where an event is handed to the node; time is filled in here. */
 void host_step(struct host *host, struct event *event);
+/* host_step_callback is host_step for callbacks whose context is the host. */
+void host_step_callback(void *context, struct event *event);
 /* host_ask hands requests of clients to the node and follows them as far as they get without a disk
  * or another peer. The caches of the processor hold the code of one stage, and what a handful of
  * requests touch: give it so many. */

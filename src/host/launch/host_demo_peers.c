@@ -48,10 +48,8 @@ unsigned demo_row(unsigned first)
         unsigned count = 0;
         bool is_free = true;
 
-        while (is_free && count < DEMO_PEERS) {
+        for (; is_free && count < DEMO_PEERS; count++)
             is_free = demo_bind((uint16_t)(first + count), held[count]) != 0;
-            count++;
-        }
         while (count-- > 0) {
             close(held[count][0]);
             close(held[count][1]);

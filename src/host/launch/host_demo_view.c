@@ -39,23 +39,14 @@ static const char *demo_health(const struct demo *demo)
     return "Your data is safe. Every key has three replicas.";
 }
 
-static unsigned demo_page(const struct demo *demo)
+/* Returns the peer that clients should use. */
+static const struct demo_peer *demo_entry(const struct demo *demo)
 {
     unsigned at = 0;
 
     while (at < DEMO_PEERS && !demo->peers[at].facts.is_known)
         at++;
-    return demo->peers[at % DEMO_PEERS].http; /* of the first one while none is known */
-}
-
-/* Where Redis clients find the same peer. */
-static uint16_t demo_redis(const struct demo *demo)
-{
-    unsigned at = 0;
-
-    while (demo->peers[at].http != demo_page(demo))
-        at++;
-    return demo->peers[at].resp;
+    return &demo->peers[at % DEMO_PEERS]; /* the first one while none is known */
 }
 
 static void demo_draw_peer(const struct demo *demo, unsigned at, FILE *out)
@@ -84,9 +75,9 @@ static void demo_draw_all(const struct demo *demo, FILE *out)
     fprintf(out, "%s\n", demo_health(demo));
     demo_draw_taken(demo, out);
     fputc('\n', out);
-    fprintf(out, "web UI http://127.0.0.1:%u/ui/    redis-cli -p %u\n", demo_page(demo),
-            demo_redis(demo));
-    fprintf(out, "shell  export GOSSAMER_ADDR=%u; gossamer status\n", demo_page(demo));
+    fprintf(out, "web UI http://127.0.0.1:%u/ui/    redis-cli -p %u\n", demo_entry(demo)->http,
+            demo_entry(demo)->resp);
+    fprintf(out, "shell  export GOSSAMER_ADDR=%u; gossamer status\n", demo_entry(demo)->http);
     fprintf(out, "files  %s\n\n", demo->directory);
     fputs("  PEER    ADDRESS          STATE    SEES   KEYS  REQUESTS/S\n", out);
     for (unsigned i = 0; i < DEMO_PEERS; i++)
@@ -150,7 +141,8 @@ void demo_draw(const struct demo *demo, FILE *out, bool is_terminal)
     }
     if (!last[0])
         demo_draw_taken(demo, out);
-    snprintf(line, sizeof line, "%s  http://127.0.0.1:%u/ui/ ", demo_health(demo), demo_page(demo));
+    snprintf(line, sizeof line, "%s  http://127.0.0.1:%u/ui/ ", demo_health(demo),
+             demo_entry(demo)->http);
     for (unsigned i = 0; i < DEMO_PEERS; i++)
         snprintf(line + strlen(line), sizeof line - strlen(line), " %u %s", i + 1,
                  demo_state(&demo->peers[i]));

@@ -235,15 +235,6 @@ static void host_peers_seeds(const struct host_config *config,
     host_text_end(&text, flags);
 }
 
-static void host_peers_key_path(const struct host_config *config, char *path)
-{
-    char directory[HOST_PATH_SIZE];
-
-    host_peers_directory(config, 1, directory);
-    if (!host_file_path(path, directory, "cluster.key"))
-        path[0] = 0;
-}
-
 bool host_peers_has_formed(const struct host_config *config)
 {
     char path[HOST_PATH_SIZE];
@@ -304,7 +295,7 @@ void host_peers_flags(const struct host_config *config, const struct host_peers_
 {
     unsigned number = place->number;
     struct label name, machine;
-    char text[HOST_PATH_SIZE];
+    char text[HOST_PATH_SIZE], first[HOST_PATH_SIZE];
 
     *flags = (struct host_flags){0};
     host_flag(flags, "node.peers", "1");
@@ -325,7 +316,9 @@ void host_peers_flags(const struct host_config *config, const struct host_peers_
     host_peers_seeds(config, place, flags);
     if (number == 1)
         return;
-    host_peers_key_path(config, text);
+    host_peers_directory(config, 1, first);
+    if (!host_file_path(text, first, "cluster.key"))
+        text[0] = 0;
     host_flag(flags, "mesh.secret_file", text);
     /* An instance id belongs to one peer, so the first peer holds all those of the machine. */
     host_flag(flags, "consul.listen", "");

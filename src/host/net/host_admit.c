@@ -78,17 +78,13 @@ bool host_admit_turn(struct host_admit *admit)
 
 bool host_admit_enter(struct host_admit *admit, struct host_waiter *waiter, instant now)
 {
-    if (host_admit_is_laden(waiter->size)) {
-        if (admit->load < LOAD_MAX && list_is_empty(&admit->laden))
-            return true;
-        waiter->since = now;
-        list_push_back(&admit->laden, &waiter->in_waiting);
-        return false;
-    }
-    if (admit->working < admit->limit && list_is_empty(&admit->waiting))
+    bool is_laden = host_admit_is_laden(waiter->size);
+    struct list *queue = is_laden ? &admit->laden : &admit->waiting;
+
+    if ((is_laden ? admit->load < LOAD_MAX : admit->working < admit->limit) && list_is_empty(queue))
         return true;
     waiter->since = now;
-    list_push_back(&admit->waiting, &waiter->in_waiting);
+    list_push_back(queue, &waiter->in_waiting);
     return false;
 }
 

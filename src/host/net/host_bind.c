@@ -334,21 +334,13 @@ static void host_bind_paths(struct host_sockets *sockets, const struct host_conf
         host_bind_path(sockets, path);
 }
 
-static int host_bind_client(const struct host_config *config, struct host_endpoint *endpoint)
-{
-    if (endpoint->path[0] != 0)
-        return host_socket_open_path(endpoint->path);
-    if (host_config_number(config, SETTING_HTTP_SHARES_PORT))
-        return host_socket_open_shared(&endpoint->address, SOCK_STREAM, &endpoint->address);
-    return host_socket_open(&endpoint->address, SOCK_STREAM, &endpoint->address);
-}
-
 /* The addresses of one setting for clients. */
 static int host_bind_clients(struct host_sockets *sockets, const struct host_config *config,
                              enum edge_listener_id listener, struct host_log *log)
 {
     enum host_setting_id id = host_bind_listen_setting(listener);
     const struct host_value *listen = &config->values[id];
+    bool is_shared = host_config_number(config, SETTING_HTTP_SHARES_PORT) != 0;
 
     for (unsigned i = 0; i < listen->count; i++) {
         struct host_endpoint endpoint = host_bind_endpoint(listen, i);
@@ -357,9 +349,10 @@ static int host_bind_clients(struct host_sockets *sockets, const struct host_con
 
         errno = EMFILE;
         if (i < HOST_BIND_MAX)
-            fd = host_bind_client(config, &endpoint);
-        if (fd < 0 && is_unix && errno == EADDRINUSE &&
-            host_config_number(config, SETTING_HTTP_SHARES_PORT))
+            fd = is_unix
+                     ? host_socket_open_path(endpoint.path)
+                     : host_bind_one(&endpoint.address, SOCK_STREAM, is_shared, &endpoint.address);
+        if (fd < 0 && is_unix && errno == EADDRINUSE && is_shared)
             continue; /* a path is one peer's: it was there first */
         if (fd < 0)
             return host_bind_fail(sockets, log, host_setting(id)->key, listen->items[i]);

@@ -579,8 +579,6 @@ struct host_conn *host_conn_new(struct host_http *http, int fd,
     if (!conn || !host_conn_init(conn, http->host, listener, is_loopback)) {
         if (conn)
             host_tls_conn_delete(conn->tls);
-        if (conn && conn->edge)
-            edge_conn_delete(conn->edge);
         free(conn);
         close(fd);
         return NULL;

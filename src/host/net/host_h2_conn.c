@@ -218,14 +218,6 @@ static void conn_break(struct h2_conn *conn)
     h2_conn_soon(conn);
 }
 
-static void conn_finish(struct h2_conn *conn)
-{
-    if (conn->is_call)
-        conn_break(conn);
-    else
-        conn_linger(conn);
-}
-
 void h2_conn_soon(struct h2_conn *conn)
 {
     ev_feed_event(conn->h2->host->loop, &conn->next, EV_CUSTOM);
@@ -253,10 +245,12 @@ void h2_conn_on_next(struct ev_loop *loop, ev_timer *watcher, int events)
             return;
         }
     } while (is_moving && conn->out.size == 0);
-    if (conn->out.size == 0 && !nghttp2_session_want_read(conn->session))
-        conn_finish(conn);
-    else
+    if (conn->out.size > 0 || nghttp2_session_want_read(conn->session))
         conn_watch(conn);
+    else if (conn->is_call)
+        conn_break(conn);
+    else
+        conn_linger(conn);
 }
 
 bool h2_conn_hear(struct h2_conn *conn, struct slice bytes)
