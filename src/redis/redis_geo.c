@@ -204,19 +204,12 @@ struct geo_search {
     uint64_t found_count, found_room;
 };
 
-static bool geo_size(struct redis_call *call, uint32_t at, double *size, const char *why)
-{
-    if (redis_double(call->args[at], size))
-        return true;
-    return reply_refuse(call, why);
-}
-
 static bool geo_read_radius(struct redis_call *call, uint32_t at, struct geo_search *search)
 {
     double radius;
 
-    if (!geo_size(call, at, &radius, "ERR need numeric radius"))
-        return false;
+    if (!redis_double(call->args[at], &radius))
+        return reply_refuse(call, "ERR need numeric radius");
     if (radius < 0)
         return reply_refuse(call, "ERR radius cannot be negative");
     if (!geo_unit(call, at + 1, &search->metres))
@@ -230,9 +223,10 @@ static bool geo_read_box(struct redis_call *call, uint32_t at, struct geo_search
 {
     double width, height;
 
-    if (!geo_size(call, at, &width, "ERR need numeric width") ||
-        !geo_size(call, at + 1, &height, "ERR need numeric height"))
-        return false;
+    if (!redis_double(call->args[at], &width))
+        return reply_refuse(call, "ERR need numeric width");
+    if (!redis_double(call->args[at + 1], &height))
+        return reply_refuse(call, "ERR need numeric height");
     if (width < 0 || height < 0)
         return reply_refuse(call, "ERR height or width cannot be negative");
     if (!geo_unit(call, at + 2, &search->metres))

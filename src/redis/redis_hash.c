@@ -3,19 +3,6 @@
 
 #include <math.h>
 
-/* Sets a field and tells whether it is new. */
-static bool hash_put(struct redis_parts *parts, struct slice field, struct slice item)
-{
-    struct redis_at at;
-    bool is_there = redis_seq_find(&parts->seqs[0], field, &at);
-
-    if (is_there)
-        redis_seq_replace(&parts->seqs[0], &at, item);
-    else
-        redis_seq_insert(&parts->seqs[0], &at, field, item);
-    return !is_there;
-}
-
 static void hash_set_all(struct redis_call *call, bool is_old)
 {
     struct redis_parts hash;
@@ -29,7 +16,7 @@ static void hash_set_all(struct redis_call *call, bool is_old)
     if (!redis_open(call, REDIS_HASH, &hash))
         return;
     for (uint32_t i = 2; i < call->count; i += 2)
-        count += hash_put(&hash, call->args[i], call->args[i + 1]);
+        count += redis_seq_put(&hash.seqs[0], call->args[i], call->args[i + 1]);
     redis_close(call, &hash);
     if (is_old)
         reply_text(call, "+OK\r\n");
@@ -188,7 +175,8 @@ void redis_cmd_hincrby(struct redis_call *call)
         reply_error(call, "ERR increment or decrement would overflow");
         return;
     }
-    (void)hash_put(&hash, call->args[2], redis_digits(sum, redis_room(call, REDIS_NUMBER_ROOM)));
+    (void)redis_seq_put(&hash.seqs[0], call->args[2],
+                        redis_digits(sum, redis_room(call, REDIS_NUMBER_ROOM)));
     redis_close(call, &hash);
     reply_number(call, sum);
 }
@@ -197,7 +185,7 @@ void redis_cmd_hincrbyfloat(struct redis_call *call)
 {
     struct redis_parts hash;
     struct redis_at at;
-    struct slice sum, before = SLICE_NONE;
+    struct slice sum;
     double number;
     const char *why = REPLY_NO_FLOAT;
     bool is_there;
@@ -213,15 +201,14 @@ void redis_cmd_hincrbyfloat(struct redis_call *call)
     if (!redis_open(call, REDIS_HASH, &hash))
         return;
     is_there = redis_seq_find(&hash.seqs[0], call->args[2], &at);
-    if (is_there)
-        before = at.item;
-    if (!is_there || before.size > 0)
-        why = redis_add_decimal(before, call->args[3], redis_room(call, REDIS_NUMBER_ROOM), &sum);
+    if (!is_there || at.item.size > 0)
+        why = redis_add_decimal(is_there ? at.item : SLICE_NONE, call->args[3],
+                                redis_room(call, REDIS_NUMBER_ROOM), &sum);
     if (why) {
         reply_error(call, strcmp(why, REPLY_NO_FLOAT) == 0 ? "ERR hash value is not a float" : why);
         return;
     }
-    (void)hash_put(&hash, call->args[2], sum);
+    (void)redis_seq_put(&hash.seqs[0], call->args[2], sum);
     redis_close(call, &hash);
     reply_bulk(call, sum);
 }

@@ -63,21 +63,6 @@ static bool join_weights(struct join *join, uint32_t at)
     return true;
 }
 
-static bool join_aggregate(struct join *join, struct slice word)
-{
-    join->pick = redis_word(word, "min") ? -1 : redis_word(word, "max") ? 1 : 0;
-    if (join->pick != 0 || redis_word(word, "sum"))
-        return true;
-    return reply_refuse(join->call, REPLY_SYNTAX);
-}
-
-static bool join_limit(struct join *join, struct slice word)
-{
-    if (redis_integer(word, &join->limit) && join->limit >= 0)
-        return true;
-    return reply_refuse(join->call, "ERR LIMIT can't be negative");
-}
-
 /* Reads the options from an argument on; false: an error is replied. */
 static bool join_options(struct join *join, uint32_t at)
 {
@@ -87,25 +72,26 @@ static bool join_options(struct join *join, uint32_t at)
     for (uint32_t taken; at < call->count; at += taken) {
         struct slice word = call->args[at];
         uint32_t left = call->count - at - 1;
-        bool is_good = true;
 
         taken = 2;
         if (is_weighed && left >= join->count && redis_word(word, "weights")) {
             taken = 1 + join->count;
-            is_good = join_weights(join, at + 1);
+            if (!join_weights(join, at + 1))
+                return false;
         } else if (is_weighed && left > 0 && redis_word(word, "aggregate")) {
-            is_good = join_aggregate(join, call->args[at + 1]);
+            word = call->args[at + 1];
+            join->pick = redis_word(word, "min") ? -1 : redis_word(word, "max") ? 1 : 0;
+            if (join->pick == 0 && !redis_word(word, "sum"))
+                return reply_refuse(call, REPLY_SYNTAX);
         } else if (join->is_zset && join->tells == JOIN_MEMBERS && redis_word(word, "withscores")) {
             taken = 1;
             join->has_scores = true;
         } else if (join->tells == JOIN_COUNT && left > 0 && redis_word(word, "limit")) {
-            is_good = join_limit(join, call->args[at + 1]);
+            if (!redis_integer(call->args[at + 1], &join->limit) || join->limit < 0)
+                return reply_refuse(call, "ERR LIMIT can't be negative");
         } else {
-            reply_error(call, REPLY_SYNTAX);
-            is_good = false;
+            return reply_refuse(call, REPLY_SYNTAX);
         }
-        if (!is_good)
-            return false;
     }
     return true;
 }

@@ -57,12 +57,11 @@ static bool key_expire_options(struct redis_call *call, unsigned *has)
         *has |= bit;
     }
     if ((*has & OPTION_NX) && *has != OPTION_NX)
-        reply_error(call, "ERR NX and XX, GT or LT options at the same time are not compatible");
-    else if ((*has & OPTION_GT) && (*has & OPTION_LT))
-        reply_error(call, "ERR GT and LT options at the same time are not compatible");
-    else
-        return true;
-    return false;
+        return reply_refuse(call,
+                            "ERR NX and XX, GT or LT options at the same time are not compatible");
+    if ((*has & OPTION_GT) && (*has & OPTION_LT))
+        return reply_refuse(call, "ERR GT and LT options at the same time are not compatible");
+    return true;
 }
 
 static void key_expire_at(struct redis_call *call, unsigned unit)

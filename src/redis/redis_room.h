@@ -152,6 +152,11 @@ void redis_seq_remove(struct redis_seq *seq, struct redis_at *at);
 void redis_seq_remove_many(struct redis_seq *seq, struct redis_at *at, uint64_t count);
 void redis_seq_replace(struct redis_seq *seq, struct redis_at *at, struct slice item);
 
+/* redis_seq_put sets the item of a key in a sorted sequence, and returns whether the key is new.
+ * redis_seq_drop removes a key, and returns whether it existed. */
+bool redis_seq_put(struct redis_seq *seq, struct slice key, struct slice item);
+bool redis_seq_drop(struct redis_seq *seq, struct slice key);
+
 /* --- redis_value.c: a collection is a few sequences */
 #define REDIS_SEQS_MAX 4u
 struct redis_parts {

@@ -569,3 +569,25 @@ void redis_seq_replace(struct redis_seq *seq, struct redis_at *at, struct slice 
     redis_seq_remove(seq, at);
     redis_seq_insert(seq, at, key, item);
 }
+
+bool redis_seq_put(struct redis_seq *seq, struct slice key, struct slice item)
+{
+    struct redis_at at;
+    bool is_there = redis_seq_find(seq, key, &at);
+
+    if (is_there)
+        redis_seq_replace(seq, &at, item);
+    else
+        redis_seq_insert(seq, &at, key, item);
+    return !is_there;
+}
+
+bool redis_seq_drop(struct redis_seq *seq, struct slice key)
+{
+    struct redis_at at;
+    bool is_there = redis_seq_find(seq, key, &at);
+
+    if (is_there)
+        redis_seq_remove(seq, &at);
+    return is_there;
+}

@@ -23,17 +23,12 @@ void redis_cmd_sadd(struct redis_call *call)
 void redis_remove_named(struct redis_call *call, enum redis_type type)
 {
     struct redis_parts parts;
-    struct redis_at at;
     int64_t count = 0;
 
     if (!redis_open(call, type, &parts))
         return;
-    for (uint32_t i = 2; i < call->count; i++) {
-        if (!redis_seq_find(&parts.seqs[0], call->args[i], &at))
-            continue;
-        redis_seq_remove(&parts.seqs[0], &at);
-        count++;
-    }
+    for (uint32_t i = 2; i < call->count; i++)
+        count += redis_seq_drop(&parts.seqs[0], call->args[i]);
     if (count > 0)
         redis_close(call, &parts);
     reply_number(call, count);

@@ -20,27 +20,6 @@ static stream_id stream_take_id(struct reader *in)
     return high << 64 | read_u64(in);
 }
 
-/* Puts an item under a key in the place of the one that is there. */
-static void stream_put(struct redis_seq *seq, struct slice key, struct slice item)
-{
-    struct redis_at at;
-
-    if (redis_seq_find(seq, key, &at))
-        redis_seq_replace(seq, &at, item);
-    else
-        redis_seq_insert(seq, &at, key, item);
-}
-
-static bool stream_drop(struct redis_seq *seq, struct slice key)
-{
-    struct redis_at at;
-    bool is_there = redis_seq_find(seq, key, &at);
-
-    if (is_there)
-        redis_seq_remove(seq, &at);
-    return is_there;
-}
-
 /* --- the whole */
 
 static void stream_read_meta(struct stream *stream)
@@ -77,7 +56,7 @@ void stream_close(struct stream *stream)
     write_u64(&out, (uint64_t)stream->added);
     write_u64(&out, (uint64_t)stream->origin);
     write_u32(&out, stream->numbers);
-    stream_put(&stream->parts.seqs[STREAM_GROUPS], SLICE_NONE, writer_done(&out));
+    (void)redis_seq_put(&stream->parts.seqs[STREAM_GROUPS], SLICE_NONE, writer_done(&out));
     redis_close(stream->call, &stream->parts);
 }
 
@@ -196,8 +175,8 @@ void stream_put_group(struct stream *stream, const struct stream_group *group)
     write_u32(&out, group->number);
     stream_write_id(&out, group->last);
     write_u64(&out, (uint64_t)group->read);
-    stream_put(&stream->parts.seqs[STREAM_GROUPS], stream_record(stream, 'g', 0, group->name),
-               writer_done(&out));
+    (void)redis_seq_put(&stream->parts.seqs[STREAM_GROUPS],
+                        stream_record(stream, 'g', 0, group->name), writer_done(&out));
 }
 
 void stream_drop_group(struct stream *stream, const struct stream_group *group)
@@ -209,8 +188,8 @@ void stream_drop_group(struct stream *stream, const struct stream_group *group)
         (void)stream_drop_consumer(stream, group, &consumer);
         at = stream_consumers(stream, group);
     }
-    (void)stream_drop(&stream->parts.seqs[STREAM_GROUPS],
-                      stream_record(stream, 'g', 0, group->name));
+    (void)redis_seq_drop(&stream->parts.seqs[STREAM_GROUPS],
+                         stream_record(stream, 'g', 0, group->name));
 }
 
 static struct stream_consumer stream_read_consumer(const struct redis_at *at)
@@ -247,11 +226,11 @@ uint32_t stream_meet(struct stream *stream, const struct stream_group *group, st
     if (!stream_consumer(stream, group, name, &consumer)) {
         consumer.number = ++stream->numbers;
         stream->call->side_event = KEY_EVENT_XGROUP_CREATECONSUMER;
-        stream_put(seq, stream_record(stream, 'n', consumer.number, SLICE_NONE), name);
+        (void)redis_seq_put(seq, stream_record(stream, 'n', consumer.number, SLICE_NONE), name);
     }
     write_u32(&out, consumer.number);
     write_u64(&out, stream->call->edit->wall_ms);
-    stream_put(seq, stream_record(stream, 'c', group->number, name), writer_done(&out));
+    (void)redis_seq_put(seq, stream_record(stream, 'c', group->number, name), writer_done(&out));
     return consumer.number;
 }
 
@@ -269,12 +248,12 @@ uint64_t stream_drop_consumer(struct stream *stream, const struct stream_group *
     for (uint64_t i = 0; i < count && redis_seq_read(theirs, &at); i++) {
         struct slice key = stream_key(room, group->number, stream_key_id(at.key));
 
-        (void)stream_drop(&stream->parts.seqs[STREAM_PENDING], key);
+        (void)redis_seq_drop(&stream->parts.seqs[STREAM_PENDING], key);
         redis_seq_next(theirs, &at);
     }
     redis_seq_remove_many(theirs, &first, count);
-    (void)stream_drop(groups, stream_record(stream, 'c', group->number, consumer->name));
-    (void)stream_drop(groups, stream_record(stream, 'n', consumer->number, SLICE_NONE));
+    (void)redis_seq_drop(groups, stream_record(stream, 'c', group->number, consumer->name));
+    (void)redis_seq_drop(groups, stream_record(stream, 'n', consumer->number, SLICE_NONE));
     return count;
 }
 
@@ -367,13 +346,14 @@ void stream_put_pending(struct stream *stream, uint32_t group, stream_id id,
     (void)stream_pending(stream, group, id, &before);
     if (before.consumer != pending->consumer) {
         if (before.consumer > 0)
-            (void)stream_drop(theirs, stream_key(room, before.consumer, id));
-        stream_put(theirs, stream_key(room, pending->consumer, id), SLICE_NONE);
+            (void)redis_seq_drop(theirs, stream_key(room, before.consumer, id));
+        (void)redis_seq_put(theirs, stream_key(room, pending->consumer, id), SLICE_NONE);
     }
     write_u32(&out, pending->consumer);
     write_u64(&out, (uint64_t)pending->given);
     write_u64(&out, (uint64_t)pending->times);
-    stream_put(&stream->parts.seqs[STREAM_PENDING], stream_key(room, group, id), writer_done(&out));
+    (void)redis_seq_put(&stream->parts.seqs[STREAM_PENDING], stream_key(room, group, id),
+                        writer_done(&out));
 }
 
 bool stream_drop_pending(struct stream *stream, uint32_t group, stream_id id)
@@ -383,8 +363,9 @@ bool stream_drop_pending(struct stream *stream, uint32_t group, stream_id id)
 
     if (!stream_pending(stream, group, id, &pending))
         return false;
-    (void)stream_drop(&stream->parts.seqs[STREAM_PENDING], stream_key(room, group, id));
-    (void)stream_drop(&stream->parts.seqs[STREAM_THEIRS], stream_key(room, pending.consumer, id));
+    (void)redis_seq_drop(&stream->parts.seqs[STREAM_PENDING], stream_key(room, group, id));
+    (void)redis_seq_drop(&stream->parts.seqs[STREAM_THEIRS],
+                         stream_key(room, pending.consumer, id));
     return true;
 }
 

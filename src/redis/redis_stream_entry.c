@@ -16,12 +16,16 @@ struct stream_trim {
 
 /* --- trimming */
 
-/* Reads MAXLEN or MINID at `*index` and what belongs to it, and leaves the index at its end. */
+/* Reads MAXLEN, MINID or LIMIT at `*index` and what belongs to it, and leaves the index at its end.
+ */
 static bool trim_read(struct redis_call *call, uint32_t *index, struct stream_trim *trim)
 {
     bool is_count = redis_word(call->args[*index], "maxlen");
     uint32_t at = *index + 1;
 
+    if (redis_word(call->args[*index], "limit"))
+        return redis_arg_integer(call, ++*index, &trim->limit) &&
+               (trim->limit >= 0 || reply_refuse(call, "ERR The LIMIT argument must be >= 0."));
     if (trim->how != TRIM_NOT)
         return reply_refuse(call,
                             "ERR syntax error, MAXLEN and MINID options at the same time are not "
@@ -32,20 +36,8 @@ static bool trim_read(struct redis_call *call, uint32_t *index, struct stream_tr
     *index = at;
     if (!is_count)
         return stream_arg(call, at, STREAM_STRICT, &trim->id);
-    if (!redis_arg_integer(call, at, &trim->count))
-        return false;
-    if (trim->count < 0)
-        reply_error(call, "ERR The MAXLEN argument must be >= 0.");
-    return trim->count >= 0;
-}
-
-static bool trim_read_limit(struct redis_call *call, uint32_t *index, struct stream_trim *trim)
-{
-    if (!redis_arg_integer(call, ++*index, &trim->limit))
-        return false;
-    if (trim->limit < 0)
-        reply_error(call, "ERR The LIMIT argument must be >= 0.");
-    return trim->limit >= 0;
+    return redis_arg_integer(call, at, &trim->count) &&
+           (trim->count >= 0 || reply_refuse(call, "ERR The MAXLEN argument must be >= 0."));
 }
 
 static bool trim_is_sound(struct redis_call *call, const struct stream_trim *trim, bool is_wanted)
@@ -92,26 +84,25 @@ static int64_t trim_make(struct stream *stream, const struct stream_trim *trim)
     return count;
 }
 
+/* Returns whether an argument is MAXLEN, MINID or LIMIT, and a value follows it. */
+static bool trim_is_option(const struct redis_call *call, uint32_t index)
+{
+    struct slice word = call->args[index];
+
+    return index + 1 < call->count &&
+           (redis_word(word, "maxlen") || redis_word(word, "minid") || redis_word(word, "limit"));
+}
+
 void redis_cmd_xtrim(struct redis_call *call)
 {
     struct stream_trim trim = {.limit = -1};
     struct stream stream;
     int64_t count;
 
-    for (uint32_t i = 2; i < call->count; i++) {
-        bool has_more = i + 1 < call->count, is_sound;
-
-        if (has_more && (redis_word(call->args[i], "maxlen") || redis_word(call->args[i], "minid")))
-            is_sound = trim_read(call, &i, &trim);
-        else if (has_more && redis_word(call->args[i], "limit"))
-            is_sound = trim_read_limit(call, &i, &trim);
-        else {
-            reply_error(call, REPLY_SYNTAX);
+    for (uint32_t i = 2; i < call->count; i++)
+        if (!(trim_is_option(call, i) ? trim_read(call, &i, &trim)
+                                      : reply_refuse(call, REPLY_SYNTAX)))
             return;
-        }
-        if (!is_sound)
-            return;
-    }
     if (!trim_is_sound(call, &trim, true) || !stream_open(call, &stream))
         return;
     count = trim_make(&stream, &trim);
@@ -136,13 +127,9 @@ static bool add_read(struct redis_call *call, struct stream_add *add)
 
     for (; i < call->count && !redis_word(call->args[i], "*"); i++) {
         struct slice word = call->args[i];
-        bool has_more = i + 1 < call->count;
 
-        if (has_more && (redis_word(word, "maxlen") || redis_word(word, "minid"))) {
+        if (trim_is_option(call, i)) {
             if (!trim_read(call, &i, &add->trim))
-                return false;
-        } else if (has_more && redis_word(word, "limit")) {
-            if (!trim_read_limit(call, &i, &add->trim))
                 return false;
         } else if (redis_word(word, "nomkstream")) {
             add->is_old = true;
