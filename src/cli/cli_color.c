@@ -6,9 +6,7 @@
 #include <unistd.h>
 
 /* Words of answers, by how much they want to be seen. */
-static const struct {
-    const char *word, *color;
-} color_words[] = {
+static const struct cli_fact color_words[] = {
     {"alive", "green"},        {"healthy", "green"},   {"passing", "green"},
     {"suspect", "yellow"},     {"warning", "yellow"},  {"degraded", "yellow"},
     {"leaving", "yellow"},     {"draining", "yellow"}, {"paused", "yellow"},
@@ -17,9 +15,7 @@ static const struct {
     {"error", "red"},          {"unavailable", "red"},
 };
 
-static const struct {
-    const char *name, *sequence;
-} color_orders[] = {
+static const struct cli_fact color_orders[] = {
     {"green", "\033[32m"}, {"yellow", "\033[33m"}, {"red", "\033[31m"}, {"bold", "\033[1m"}};
 
 bool cli_has_color(FILE *out)
@@ -33,8 +29,8 @@ bool cli_has_color(FILE *out)
 const char *cli_color_of(const char *word)
 {
     for (size_t i = 0; i < sizeof(color_words) / sizeof(color_words[0]); i++)
-        if (strcmp(word, color_words[i].word) == 0)
-            return color_words[i].color;
+        if (strcmp(word, color_words[i].name) == 0)
+            return color_words[i].text;
     return NULL;
 }
 
@@ -44,7 +40,7 @@ void cli_paint(FILE *out, const char *color, const char *text)
 
     for (size_t i = 0; color && i < sizeof(color_orders) / sizeof(color_orders[0]); i++)
         if (strcmp(color, color_orders[i].name) == 0 && cli_has_color(out))
-            sequence = color_orders[i].sequence;
+            sequence = color_orders[i].text;
     fputs(sequence, out);
     cli_plain(out, slice_text(text), false);
     fputs(sequence[0] ? "\033[0m" : "", out);

@@ -63,7 +63,7 @@ static void offer_names(const struct wish *wish, const struct name_list *from)
 
         if (json_is_string(name))
             offer(wish, json_string_value(name), from->help ? cli_string(one, from->help) : NULL);
-        json_array_foreach((json_t *)(uintptr_t)name, i, inner)
+        json_array_foreach(name, i, inner)
         {
             const char *id = cli_string(inner, from->help);
 
@@ -97,10 +97,6 @@ static void offer_keys(const struct wish *wish)
     json_t *json, *item;
     size_t at;
 
-    if (!slash) {
-        offer_namespaces(wish, "/");
-        return;
-    }
     cli_url(path, "/v1/kv/", slice_of(wish->begin, (size_t)(slash - wish->begin)));
     cli_url_add(path, "?limit=" KEYS_MAX "&prefix=", slice_text(slash + 1));
     if (cli_url_is_full(path))
@@ -124,10 +120,6 @@ static void offer_files(const struct wish *wish)
     json_t *page, *rows, *row;
     size_t at;
 
-    if (!strchr(wish->begin, '/')) {
-        offer_namespaces(wish, "/");
-        return;
-    }
     if (cli_file_name_parse(wish->begin, &name))
         return;
     cli_file_list_url(&name, false, "", path);
@@ -177,37 +169,11 @@ static void offer_settings(const struct wish *wish)
 
 static void offer_commands(const struct wish *wish);
 
-/* Offers what a placeholder stands for. */
-static void offer_value(const struct wish *wish, const char *what)
+/* Offers the names that the API lists for a placeholder, or else the choices in its text. */
+static void offer_listed(const struct wish *wish, const char *what)
 {
     const char *words = wish->cli.command ? wish->cli.command->words : "";
 
-    what += *what == '[';
-    if (strncmp(what, "NS/", 3) == 0 || strncmp(what, "NS[/", 4) == 0) {
-        offer_keys(wish);
-        return;
-    }
-    if (strncmp(what, "BUCKET/", 7) == 0 || strncmp(what, "BUCKET[", 7) == 0) {
-        offer_files(wish);
-        return;
-    }
-    if (strncmp(what, "NS", 2) == 0 || strcmp(what, "BUCKET") == 0) {
-        offer_namespaces(wish, "");
-        return;
-    }
-    if (strncmp(what, "FILE", 4) == 0 || strncmp(what, "DIR", 3) == 0 ||
-        strncmp(what, "PROGRAM", 7) == 0) {
-        puts(COMPLETE_FILES);
-        return;
-    }
-    if (strncmp(what, "NAME=VALUE", 10) == 0) {
-        offer_settings(wish);
-        return;
-    }
-    if (strncmp(what, "COMMAND", 7) == 0) {
-        offer_commands(wish);
-        return;
-    }
     for (size_t i = 0; i < sizeof(name_lists) / sizeof(name_lists[0]); i++) {
         const struct name_list *from = &name_lists[i];
         size_t size = strlen(from->placeholder), group = from->group ? strlen(from->group) : 0;
@@ -221,6 +187,33 @@ static void offer_value(const struct wish *wish, const char *what)
         return;
     }
     offer_choices(wish, what);
+}
+
+/* Offers what a placeholder stands for. */
+static void offer_value(const struct wish *wish, const char *what)
+{
+    bool is_key, is_file;
+
+    what += *what == '[';
+    is_key = strncmp(what, "NS/", 3) == 0 || strncmp(what, "NS[/", 4) == 0;
+    is_file = strncmp(what, "BUCKET/", 7) == 0 || strncmp(what, "BUCKET[", 7) == 0;
+    if ((is_key || is_file) && !strchr(wish->begin, '/'))
+        offer_namespaces(wish, "/");
+    else if (is_key)
+        offer_keys(wish);
+    else if (is_file)
+        offer_files(wish);
+    else if (strncmp(what, "NS", 2) == 0 || strcmp(what, "BUCKET") == 0)
+        offer_namespaces(wish, "");
+    else if (strncmp(what, "FILE", 4) == 0 || strncmp(what, "DIR", 3) == 0 ||
+             strncmp(what, "PROGRAM", 7) == 0)
+        puts(COMPLETE_FILES);
+    else if (strncmp(what, "NAME=VALUE", 10) == 0)
+        offer_settings(wish);
+    else if (strncmp(what, "COMMAND", 7) == 0)
+        offer_commands(wish);
+    else
+        offer_listed(wish, what);
 }
 
 /* --- where the cursor stands */

@@ -165,33 +165,18 @@ static int http_progress(void *context, curl_off_t total, curl_off_t now, curl_o
 
 static struct curl_slist *http_fields(const struct cli *cli, const struct cli_request *request)
 {
+    const char *const fields[][2] = {
+        {"Authorization: Bearer ", cli->token}, {"Gossamer-Context: ", request->context},
+        {"Idempotency-Key: ", request->once},   {"If-None-Match: ", request->etag},
+        {"If-Match: ", request->if_match},      {"If-None-Match: ", request->is_new ? "*" : NULL},
+        {"Accept: ", request->accept}};
     struct curl_slist *list = curl_slist_append(NULL, "Expect:");
     char line[4400];
 
-    if (cli->token) {
-        snprintf(line, sizeof(line), "Authorization: Bearer %s", cli->token);
-        list = curl_slist_append(list, line);
-    }
-    if (request->context) {
-        snprintf(line, sizeof(line), "Gossamer-Context: %s", request->context);
-        list = curl_slist_append(list, line);
-    }
-    if (request->once) {
-        snprintf(line, sizeof(line), "Idempotency-Key: %s", request->once);
-        list = curl_slist_append(list, line);
-    }
-    if (request->etag) {
-        snprintf(line, sizeof(line), "If-None-Match: %s", request->etag);
-        list = curl_slist_append(list, line);
-    }
-    if (request->if_match) {
-        snprintf(line, sizeof(line), "If-Match: %s", request->if_match);
-        list = curl_slist_append(list, line);
-    }
-    if (request->is_new)
-        list = curl_slist_append(list, "If-None-Match: *");
-    if (request->accept) {
-        snprintf(line, sizeof(line), "Accept: %s", request->accept);
+    for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+        if (!fields[i][1])
+            continue;
+        snprintf(line, sizeof(line), "%s%s", fields[i][0], fields[i][1]);
         list = curl_slist_append(list, line);
     }
     for (const char *at = request->fields; at && *at; at += strspn(at, "\r\n")) {
@@ -516,6 +501,18 @@ int cli_ask_with_json(const struct cli *cli, const char *method, const char *pat
     return body ? cli_ask(cli, &(struct cli_request){.method = method, .path = path, .json = body},
                           reply)
                 : cli_out_of_memory();
+}
+
+int cli_get_optional(const struct cli *cli, const char *path, long expected, json_t **json)
+{
+    const struct cli_request request = {.method = "GET", .path = path, .expected = expected};
+    struct cli_reply reply;
+    int code = expected == CLI_ANY_STATUS ? cli_ask(cli, &request, &reply)
+                                          : cli_ask_checked(cli, &request, &reply);
+
+    *json = code == CLI_DONE && reply.status == 200 ? cli_reply_parse(&reply) : NULL;
+    cli_reply_close(&reply);
+    return code;
 }
 
 json_t *cli_get_quietly(const struct cli *cli, const char *path)

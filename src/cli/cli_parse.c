@@ -1,5 +1,6 @@
 /* cli_parse.c: from arguments to a command, its arguments and options; help and did-you-mean. */
 #include "cli_room.h"
+#include "text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -66,36 +67,42 @@ bool cli_number(const char *text, unsigned long max, unsigned long *number)
     return value <= max;
 }
 
+/* A suffix of a number, and its factor. A NULL name ends a list of them. */
+struct parse_unit {
+    const char *name;
+    unsigned long factor;
+};
+
+static bool parse_with_unit(const char *text, const struct parse_unit *unit,
+                            int (*compare)(const char *, const char *), unsigned long *value)
+{
+    struct slice rest = slice_text(text);
+    uint64_t number;
+    size_t digits = text_take_digits(&rest, &number);
+
+    while (unit->name && compare(text + digits, unit->name) != 0)
+        unit++;
+    if (digits == 0 || digits > 11 || !unit->name || number > LONG_MAX / unit->factor)
+        return false;
+    *value = number * unit->factor;
+    return true;
+}
+
 bool cli_size(const char *text, unsigned long *bytes)
 {
-    static const struct {
-        const char *unit;
-        unsigned long bytes;
-    } units[] = {{"", 1},
-                 {"k", 1ul << 10},
-                 {"m", 1ul << 20},
-                 {"g", 1ul << 30},
-                 {"kib", 1ul << 10},
-                 {"mib", 1ul << 20},
-                 {"gib", 1ul << 30},
-                 {"kb", 1000},
-                 {"mb", 1000000},
-                 {"gb", 1000000000}};
-    size_t digits = strspn(text, "0123456789");
-    char number[12];
+    static const struct parse_unit units[] = {{"", 1},
+                                              {"k", 1ul << 10},
+                                              {"m", 1ul << 20},
+                                              {"g", 1ul << 30},
+                                              {"kib", 1ul << 10},
+                                              {"mib", 1ul << 20},
+                                              {"gib", 1ul << 30},
+                                              {"kb", 1000},
+                                              {"mb", 1000000},
+                                              {"gb", 1000000000},
+                                              {NULL, 0}};
 
-    if (digits == 0 || digits >= sizeof(number))
-        return false;
-    memcpy(number, text, digits);
-    number[digits] = 0;
-    for (unsigned i = 0; i < sizeof(units) / sizeof(units[0]); i++)
-        if (strcasecmp(text + digits, units[i].unit) == 0) {
-            if (!cli_number(number, LONG_MAX / units[i].bytes, bytes))
-                return false;
-            *bytes *= units[i].bytes;
-            return true;
-        }
-    return false;
+    return parse_with_unit(text, units, strcasecmp, bytes);
 }
 
 bool cli_duration_ms(const char *text, long *ms)
@@ -110,27 +117,14 @@ bool cli_duration_ms(const char *text, long *ms)
 
 bool cli_long_duration_ms(const char *text, long *ms)
 {
-    static const struct {
-        const char *unit;
-        unsigned long ms;
-    } units[] = {{"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}, {"d", 86400000}};
-    size_t digits = strspn(text, "0123456789");
-    char number[12];
+    static const struct parse_unit units[] = {{"ms", 1},      {"s", 1000},     {"m", 60000},
+                                              {"h", 3600000}, {"d", 86400000}, {NULL, 0}};
     unsigned long value;
 
-    if (digits == 0 || digits >= sizeof(number))
+    if (!parse_with_unit(text, units, strcmp, &value))
         return false;
-    memcpy(number, text, digits);
-    number[digits] = 0;
-    for (unsigned i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
-        if (strcmp(text + digits, units[i].unit) != 0)
-            continue;
-        if (!cli_number(number, (unsigned long)INT64_MAX / units[i].ms, &value))
-            return false;
-        *ms = (long)(value * units[i].ms);
-        return true;
-    }
-    return false;
+    *ms = (long)value;
+    return true;
 }
 
 const char *cli_peer_name(const char *text)
@@ -202,23 +196,23 @@ static void cli_help_command(const struct cli_command *command)
     help_options(command, command->options | OPTIONS_COMMON);
 }
 
-/* That of the first command in a group. */
-static const char *help_example(const char *group)
+/* Returns the first command of a group such as "kv", or NULL if there is no such group. */
+static const struct cli_command *group_first(const char *group)
 {
-    size_t size = group ? strlen(group) : 0;
+    const struct cli_command *command;
+    size_t size = strlen(group);
 
-    for (unsigned i = 0; group && cli_command_at(i); i++)
-        if (strncmp(cli_command_at(i)->words, group, size) == 0 &&
-            cli_command_at(i)->words[size] == ' ')
-            return cli_command_at(i)->example;
-    return "gossamer status";
+    for (unsigned i = 0; (command = cli_command_at(i)); i++)
+        if (strncmp(command->words, group, size) == 0 && command->words[size] == ' ')
+            break;
+    return command;
 }
 
 static void cli_help(const char *group)
 {
     const struct cli_command *command;
 
-    printf("example: %s\n\n", help_example(group));
+    printf("example: %s\n\n", group ? group_first(group)->example : "gossamer status");
     printf("usage: gossamer COMMAND [options]\n\ncommands:\n");
     for (unsigned i = 0; (command = cli_command_at(i)); i++) {
         char name[64];
@@ -326,17 +320,6 @@ static unsigned command_fits(const struct cli_command *command, const struct cli
     }
 }
 
-static bool is_group(const char *word)
-{
-    size_t size = strlen(word);
-
-    for (unsigned i = 0; cli_command_at(i); i++)
-        if (strncmp(cli_command_at(i)->words, word, size) == 0 &&
-            cli_command_at(i)->words[size] == ' ')
-            return true;
-    return false;
-}
-
 /* The command that was meant: by another word for it, or by letters. */
 static const char *parse_near(const struct cli *cli, const char *words)
 {
@@ -375,12 +358,12 @@ static void parse_group_hint(const char *group, char *hint, size_t capacity)
 static int parse_unknown(const struct cli *cli)
 {
     char words[2 * WORD_MAX + 2], hint[3 * WORD_MAX];
-    bool has_group = cli->argument_count > 1 && is_group(cli->arguments[0]);
+    bool has_group = cli->argument_count > 1 && group_first(cli->arguments[0]);
     const char *near;
 
     snprintf(words, sizeof(words), "%.60s%s%.60s", cli->arguments[0], has_group ? " " : "",
              has_group ? cli->arguments[1] : "");
-    if (cli->argument_count > 2 && is_group(words))
+    if (cli->argument_count > 2 && group_first(words))
         snprintf(words, sizeof(words), "%.30s %.30s %.60s", cli->arguments[0], cli->arguments[1],
                  cli->arguments[2]);
     near = parse_near(cli, words);
@@ -545,7 +528,7 @@ static int parse_help(struct cli *cli)
         printf("gossamer %s\n", GOSSAMER_VERSION);
         return CLI_DONE;
     }
-    if (group && (!is_group(group) || (cli->argument_count > 1 && !is_group(two))))
+    if (group && (!group_first(group) || (cli->argument_count > 1 && !group_first(two))))
         return parse_unknown(cli);
     cli_help(group);
     return is_asked ? CLI_DONE : CLI_USAGE;

@@ -2,28 +2,19 @@
  * terminal ESC gives orders, CR writes over what stands there and U+202E turns a line around. Such
  * characters, and bytes that are no UTF-8, are shown as numbers: \x1B. */
 #include "cli_room.h"
+#include "text.h"
 
 #include <stdio.h>
 
 /* The bytes of the UTF-8 character at `at`, its number in `code`; 0: it is none. */
 static unsigned plain_char(const uint8_t *at, size_t left, uint32_t *code)
 {
-    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
-    unsigned size = *at < 0x80       ? 1
-                    : *at >> 5 == 6  ? 2
-                    : *at >> 4 == 14 ? 3
-                    : *at >> 3 == 30 ? 4
-                                     : 0;
+    unsigned size = (unsigned)text_character_size(at, left);
 
-    if (size == 0 || size > left)
-        return 0;
     *code = size == 1 ? *at : *at & (0xFFu >> (size + 1));
-    for (unsigned i = 1; i < size; i++) {
-        if (at[i] >> 6 != 2)
-            return 0;
+    for (unsigned i = 1; i < size; i++)
         *code = *code << 6 | (at[i] & 0x3F);
-    }
-    return *code < least[size] || *code > 0x10FFFF || *code >> 11 == 0x1B ? 0 : size;
+    return size;
 }
 
 /* Tells whether a character only stands where it is written. */
@@ -72,4 +63,11 @@ void cli_plain(FILE *out, struct slice text, bool has_lines)
                 fprintf(out, "\\x%02X", text.data[i]);
         text = slice_of(text.data + bad, text.size - bad);
     }
+}
+
+void cli_plain_line(FILE *out, const char *before, struct slice text)
+{
+    fputs(before, out);
+    cli_plain(out, text, false);
+    fputc('\n', out);
 }

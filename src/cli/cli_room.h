@@ -318,6 +318,11 @@ int cli_ask_checked(const struct cli *cli, const struct cli_request *request,
                     struct cli_reply *reply);
 /* cli_get_quietly returns the JSON at a path, or NULL if the request fails. It prints no error. */
 json_t *cli_get_quietly(const struct cli *cli, const char *path);
+/* cli_get_optional sets `json` to the JSON at a path, or to NULL if the status is not 200. It
+ * prints and returns an error for any error status but `expected`, unless that is CLI_ANY_STATUS.
+ */
+#define CLI_ANY_STATUS (-1)
+int cli_get_optional(const struct cli *cli, const char *path, long expected, json_t **json);
 /* cli_ask_with_json is cli_ask for a request with a JSON body. */
 int cli_ask_with_json(const struct cli *cli, const char *method, const char *path,
                       const json_t *body, struct cli_reply *reply);
@@ -487,6 +492,8 @@ void cli_census_note(json_t *names, struct slice rows);
 /* cli_plain_size returns how many bytes at the beginning of a text are characters that only stand
  * where they are written. */
 size_t cli_plain_size(struct slice text);
+/* cli_plain_line writes a line: `before` as it is, and then `text` as cli_plain does. */
+void cli_plain_line(FILE *out, const char *before, struct slice text);
 /* cli_plain writes a text, all other characters as numbers; `has_lines` lets line ends and tabs
  * pass. */
 void cli_plain(FILE *out, struct slice text, bool has_lines);

@@ -89,9 +89,7 @@ static const char fish[] =
 
 int cli_completion(struct cli *cli)
 {
-    static const struct {
-        const char *name, *script;
-    } shells[] = {{"bash", bash}, {"zsh", zsh}, {"fish", fish}};
+    static const struct cli_fact shells[] = {{"bash", bash}, {"zsh", zsh}, {"fish", fish}};
 
     if (cli->argument_count > 1) {
         cli_complete(cli);
@@ -99,7 +97,7 @@ int cli_completion(struct cli *cli)
     }
     for (unsigned i = 0; i < sizeof(shells) / sizeof(shells[0]); i++)
         if (strcmp(cli->arguments[0], shells[i].name) == 0)
-            return fputs(shells[i].script, stdout) >= 0 ? CLI_DONE : cli_unwritten();
+            return fputs(shells[i].text, stdout) >= 0 ? CLI_DONE : cli_unwritten();
     return cli_fail(CLI_USAGE, "use bash, zsh or fish", "unsupported shell \"%s\"",
                     cli->arguments[0]);
 }

@@ -15,9 +15,7 @@
 static void tell_line(const char *mark, const char *color, const char *text)
 {
     cli_paint(stderr, color, mark);
-    fputc(' ', stderr);
-    cli_plain(stderr, slice_text(text), false);
-    fputc('\n', stderr);
+    cli_plain_line(stderr, " ", slice_text(text));
 }
 
 int cli_fail(int code, const char *hint, const char *format, ...)

@@ -16,11 +16,6 @@ static const struct cli_column cert_columns[] = {
     {"FAILURES", "failures", true}, {"NEXT ATTEMPT", "next_attempt", false}};
 #define CERT_COLUMNS_NARROW 5u /* without -o wide */
 
-static const char *cert_error(const json_t *cert)
-{
-    return cli_string(cert, "error");
-}
-
 /* Errors are too long for a column, so they follow the table. */
 static void cert_print_errors(const json_t *certs)
 {
@@ -30,13 +25,11 @@ static void cert_print_errors(const json_t *certs)
 
     json_array_foreach(certs, at, cert)
     {
-        if (!cert_error(cert))
+        if (!cli_string(cert, "error"))
             continue;
         cli_paint(stdout, "yellow", "warning: ");
         cli_plain(stdout, slice_text(cli_text(cert, "name", name)), false);
-        fputs(": ", stdout);
-        cli_plain(stdout, slice_text(cert_error(cert)), false);
-        putchar('\n');
+        cli_plain_line(stdout, ": ", slice_text(cli_string(cert, "error")));
     }
 }
 
@@ -133,9 +126,8 @@ int cli_cert_add(struct cli *cli)
         code = body ? cli_answer(cli, &request, &json) : cli_out_of_memory();
     json_array_foreach(json_object_get(json, "names"), at, name)
     {
-        fputs("stored the certificate for ", stderr);
-        cli_plain(stderr, slice_of(json_string_value(name), json_string_length(name)), false);
-        fputc('\n', stderr);
+        cli_plain_line(stderr, "stored the certificate for ",
+                       slice_of(json_string_value(name), json_string_length(name)));
     }
     json_decref(json);
     json_decref(body);
@@ -169,7 +161,7 @@ static json_t *cert_warning(const json_t *cert)
 {
     char texts[4][32];
     const char *name = cli_text(cert, "name", texts[0]), *state = cli_text(cert, "state", texts[1]);
-    const char *until = cli_text(cert, "not_after", texts[2]), *error = cert_error(cert);
+    const char *until = cli_text(cert, "not_after", texts[2]), *error = cli_string(cert, "error");
     bool is_expired = strcmp(state, "expired") == 0;
     const char *next = cli_has_text(cert, "source", "manual")
                            ? "replace it with `gossamer cert add CHAIN.pem KEY.pem`"

@@ -17,15 +17,6 @@ int cli_top(struct cli *cli)
     return code;
 }
 
-/* The roles of a peer as one text. */
-static void trace_roles(json_t *peer)
-{
-    char text[64];
-
-    (void)cli_join_strings(json_object_get(peer, "roles"), ", ", text, sizeof(text));
-    json_object_set_new(peer, "role", json_string(text));
-}
-
 /* The peers a request has crossed, and how long each took. */
 static int trace_one(const struct cli *cli, const json_t *traces)
 {
@@ -35,7 +26,7 @@ static int trace_one(const struct cli *cli, const json_t *traces)
     json_t *trace, *peer;
     size_t at, hop;
 
-    json_array_foreach((json_t *)(uintptr_t)traces, at, trace)
+    json_array_foreach(traces, at, trace)
     {
         json_t *peers = json_object_get(trace, "peers");
 
@@ -43,7 +34,13 @@ static int trace_one(const struct cli *cli, const json_t *traces)
             continue;
         printf("%s %s: ", CLI_TEXT(trace, "method"), CLI_TEXT(trace, "path"));
         printf("%s after %s ms\n", CLI_TEXT(trace, "status"), CLI_TEXT(trace, "ms"));
-        json_array_foreach(peers, hop, peer) trace_roles(peer);
+        json_array_foreach(peers, hop, peer)
+        {
+            char roles[64];
+
+            (void)cli_join_strings(json_object_get(peer, "roles"), ", ", roles, sizeof(roles));
+            json_object_set_new(peer, "role", json_string(roles));
+        }
         return cli_table(peers, COLUMNS(columns));
     }
     return cli_fail(CLI_NOT_FOUND, "send this command to the peer that handled the request",

@@ -30,9 +30,7 @@ void doctor_find(const struct doctor *doctor, const char *level, const char *nex
 
 static bool doctor_is_away(const json_t *member)
 {
-    const char *state = cli_string(member, "state");
-
-    return state && (strcmp(state, "dead") == 0 || strcmp(state, "suspect") == 0);
+    return cli_has_text(member, "state", "dead") || cli_has_text(member, "state", "suspect");
 }
 
 static size_t doctor_away(const struct doctor *doctor)
@@ -40,8 +38,7 @@ static size_t doctor_away(const struct doctor *doctor)
     size_t away = 0, at;
     json_t *member;
 
-    json_array_foreach((json_t *)(uintptr_t)doctor->members, at, member) away +=
-        doctor_is_away(member);
+    json_array_foreach(doctor->members, at, member) away += doctor_is_away(member);
     return away;
 }
 
@@ -56,7 +53,7 @@ static void doctor_members(const struct doctor *doctor)
     json_t *member;
     size_t at;
 
-    json_array_foreach((json_t *)(uintptr_t)doctor->members, at, member)
+    json_array_foreach(doctor->members, at, member)
     {
         const char *name = cli_string(member, "name");
 
@@ -213,8 +210,7 @@ static unsigned doctor_count(const json_t *members)
     json_t *member;
     size_t at;
 
-    json_array_foreach((json_t *)(uintptr_t)members, at, member) count +=
-        !cli_has_text(member, "state", "left");
+    json_array_foreach(members, at, member) count += !cli_has_text(member, "state", "left");
     return count;
 }
 

@@ -89,16 +89,15 @@ void doctor_network(const struct doctor *doctor)
     json_t *member;
     size_t at;
 
-    json_array_foreach((json_t *)(uintptr_t)doctor->members, at, member)
+    json_array_foreach(doctor->members, at, member)
     {
         const char *name = cli_string(member, "name");
         const char *mesh = cli_string(member, "mesh");
-        const char *state = cli_string(member, "state");
         struct sockaddr_storage to;
         socklen_t size = mesh ? look_address(mesh, &to) : 0;
         int why, heads = size && to.ss_family == AF_INET6 ? 48 : 28, mtu;
 
-        if (!name || !state || strcmp(state, "alive") != 0 || size == 0)
+        if (!name || !cli_has_text(member, "state", "alive") || size == 0)
             continue;
         if (!look_tcp(&to, size, &why))
             doctor_find(doctor, "warning",
@@ -154,11 +153,10 @@ static const struct pair_trouble {
 
 static size_t pair_trouble(const json_t *view)
 {
-    const char *state = cli_string(view, "state");
 
     if (cli_is_true(view, "blocked"))
         return 0;
-    if (!state || strcmp(state, "alive") != 0)
+    if (!cli_has_text(view, "state", "alive"))
         return 1;
     return !json_is_number(json_object_get(view, "rtt_ms")) && pair_is_old(view) ? 2
                                                                                  : PAIR_TROUBLES;

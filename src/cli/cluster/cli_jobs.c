@@ -41,10 +41,8 @@ static const char *jobs_amount(const json_t *job, const char *name, char room[32
 /* A deletion is still shown when it has ended. */
 static bool jobs_is_open(const json_t *job)
 {
-    const char *state = cli_string(job, "state");
-
-    return state && (strcmp(state, "running") == 0 || strcmp(state, "waiting") == 0 ||
-                     strcmp(state, "paused") == 0);
+    return cli_has_text(job, "state", "running") || cli_has_text(job, "state", "waiting") ||
+           cli_has_text(job, "state", "paused");
 }
 
 static const char *jobs_time(const json_t *value, char room[32])
@@ -73,7 +71,7 @@ static int jobs_table(const json_t *jobs)
     size_t at;
     int code;
 
-    json_array_foreach((json_t *)(uintptr_t)jobs, at, job)
+    json_array_foreach(jobs, at, job)
     {
         const json_t *partitions = json_object_get(job, "partitions");
         char room[4][32], rate[40], parts[72] = "-";

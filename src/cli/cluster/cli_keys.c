@@ -110,26 +110,20 @@ int cli_keys_remove(struct cli *cli)
 int cli_invite(struct cli *cli)
 {
     const char *ttl = cli->options[OPTION_TTL], *uses = cli->options[OPTION_USES];
-    json_t *asked = json_object(), *json;
-    struct cli_request request = {.method = "POST", .path = "/v1/cluster/invite"};
     unsigned long count = 1;
-    char *body;
+    json_t *body, *json;
     int code;
 
-    if (uses && !cli_number(uses, 1000000, &count)) {
-        json_decref(asked);
+    if (uses && !cli_number(uses, 1000000, &count))
         return cli_fail(CLI_USAGE, cli->command->example, "invalid number of uses \"%s\"", uses);
-    }
-    json_object_set_new(asked, "ttl", json_string(ttl ? ttl : "1h"));
-    json_object_set_new(asked, "uses", json_integer((json_int_t)count));
-    body = json_dumps(asked, 0);
-    request.body = slice_text(body ? body : "");
-    request.type = "application/json";
-    code = cli_answer(cli, &request, &json);
+    body =
+        json_pack("{s:o*, s:I}", "ttl", json_string(ttl ? ttl : "1h"), "uses", (json_int_t)count);
+    code = cli_answer(
+        cli, &(struct cli_request){.method = "POST", .path = "/v1/cluster/invite", .json = body},
+        &json);
     if (json)
         (void)puts(CLI_TEXT(json, "token"));
     json_decref(json);
-    json_decref(asked);
-    free(body);
+    json_decref(body);
     return code;
 }

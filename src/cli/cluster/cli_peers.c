@@ -138,11 +138,10 @@ int cli_each_peer(const struct cli *cli, const char *path, json_t **answers, uns
     {
         const char *name = cli_string(member, "name");
         const char *http = cli_string(member, "http");
-        const char *state = cli_string(member, "state");
         json_t *answer;
         unsigned tries;
 
-        if (!name || !state || strcmp(state, "alive") != 0 || json_object_get(*answers, name))
+        if (!name || !cli_has_text(member, "state", "alive") || json_object_get(*answers, name))
             continue;
         tries = 1 + SHARED_PORT_TRIES * peers_sharing(json_object_get(json, "members"), member);
         while (http && http[0] && tries-- > 0 && !json_object_get(*answers, name) &&

@@ -121,18 +121,6 @@ static const json_t *route_named(const json_t *routes, const char *id)
     return NULL;
 }
 
-/* What there is. Whose token may change routes and not see them gets NULL, and no problem. */
-static int route_look(const struct cli *cli, const char *path, json_t **json)
-{
-    const struct cli_request request = {.method = "GET", .path = path};
-    struct cli_reply reply;
-    int code = cli_ask(cli, &request, &reply);
-
-    *json = code == CLI_DONE && reply.status == 200 ? cli_reply_parse(&reply) : NULL;
-    cli_reply_close(&reply);
-    return code;
-}
-
 /* Two hosts and paths may make one id: "/a/b" and "/a-b". The second gets "-2" behind it. */
 static void route_id_own(const struct cli *cli, const json_t *routes, char id[300])
 {
@@ -238,7 +226,7 @@ static void route_warn_port(const struct cli *cli)
     json_t *json;
 
     if (!text || !cli_number(text, UINT16_MAX, &port) ||
-        route_look(cli, "/v1/config", &json) != CLI_DONE)
+        cli_get_optional(cli, "/v1/config", CLI_ANY_STATUS, &json) != CLI_DONE)
         return;
     if (json && !route_is_open(json_object_get(json, "settings"), port))
         fprintf(stderr,
@@ -259,7 +247,8 @@ void cli_route_warn_https(const struct cli *cli)
 {
     json_t *config;
 
-    if (!cli->options[OPTION_HTTPS] || route_look(cli, "/v1/config", &config) != CLI_DONE)
+    if (!cli->options[OPTION_HTTPS] ||
+        cli_get_optional(cli, "/v1/config", CLI_ANY_STATUS, &config) != CLI_DONE)
         return;
     if (route_setting_is_empty(config, "proxy.tls_listen"))
         fputs("warning: this peer serves no HTTPS, because proxy.tls_listen is not set\n", stderr);
@@ -308,7 +297,7 @@ static void route_warn(const struct cli *cli)
     if (cli->options[OPTION_KEY] && (!policy || strcmp(policy, "key") != 0))
         fprintf(stderr, "warning: --key has no effect without `--policy key`\n");
     if (cli->options[OPTION_REDIRECT] || cli_service_path(service, url) != CLI_DONE ||
-        route_look(cli, url, &json) != CLI_DONE)
+        cli_get_optional(cli, url, CLI_ANY_STATUS, &json) != CLI_DONE)
         return;
     instances = json_object_get(json, "instances");
     if (json_is_array(instances) && json_array_size(instances) == 0)
@@ -354,7 +343,8 @@ int cli_route_add(struct cli *cli)
         json_decref(body);
         return code;
     }
-    code = route_look(cli, "/v1/routes", &known);
+    /* A token may be allowed to change routes, but not to read them. */
+    code = cli_get_optional(cli, "/v1/routes", CLI_ANY_STATUS, &known);
     routes = json_object_get(known, "routes");
     if (!cli->options[OPTION_ID]) {
         route_id_own(cli, routes, made);

@@ -72,7 +72,7 @@ static int service_table(const json_t *shown)
     int code;
 
     service_rows(shown, rows); /* of one */
-    json_array_foreach((json_t *)(uintptr_t)services, at, service) service_rows(service, rows);
+    json_array_foreach(services, at, service) service_rows(service, rows);
     code =
         cli_list(rows, COLUMNS(columns),
                  "no services are registered; add one with `gossamer service add web --port 8080`");
@@ -414,14 +414,11 @@ static bool service_is_text(const struct cli *cli)
 {
     static const enum cli_option texts[] = {OPTION_ADDRESS, OPTION_TAGS, OPTION_HTTP_CHECK,
                                             OPTION_TCP_CHECK};
-    bool is_text = true;
 
-    for (unsigned i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
-        const char *text = cli->options[texts[i]];
-
-        is_text &= !text || text_is_utf8(slice_text(text));
-    }
-    return is_text;
+    for (unsigned i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+        if (cli->options[texts[i]] && !text_is_utf8(slice_text(cli->options[texts[i]])))
+            return false;
+    return true;
 }
 
 /* The instance that was added, as it is now; NULL: not all its checks have looked at it. */

@@ -1,5 +1,6 @@
 /* cli_show.c: what the cluster looks like. With -o json the answer is shown as it came. */
 #include "cli_room.h"
+#include "text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,19 +15,6 @@ static const struct cli_column peer_columns[] = {
     {"LAG S", "lag_s", true}, {"BLOCKED", "blocked", false},
 };
 #define ID_SHOWN 8 /* digits: as many as hints of the API show */
-
-/* Shows the list `key` of an answer as a table. */
-static int show_list(struct cli *cli, const char *path, const char *key,
-                     const struct cli_column *columns, unsigned count)
-{
-    json_t *json;
-    int code = cli_get_answer(cli, path, &json);
-
-    if (json)
-        code = cli_table(json_object_get(json, key), columns, count);
-    json_decref(json);
-    return code;
-}
 
 static bool members_share_names(const json_t *members)
 {
@@ -76,13 +64,11 @@ static int health_json(const struct cli_reply *reply)
     struct slice text = buffer_slice(&reply->body);
 
     while (text.size > 0) {
-        const uint8_t *end = memchr(text.data, '\n', text.size);
-        size_t size = end ? (size_t)(end - text.data) : text.size;
+        struct slice line = text_split(&text, '\n');
 
-        if (size > 3 && text.data[0] == '[')
-            (void)json_object_setn_new(checks, (const char *)text.data + 3, size - 3,
-                                       json_boolean(text.data[1] == '+'));
-        text = slice_of(text.data + size + (end != NULL), text.size - size - (end != NULL));
+        if (line.size > 3 && line.data[0] == '[')
+            (void)json_object_setn_new(checks, (const char *)line.data + 3, line.size - 3,
+                                       json_boolean(line.data[1] == '+'));
     }
     return cli_put_json(json_pack("{s:b,s:o}", "ready", reply->status == 200, "checks", checks));
 }
@@ -267,8 +253,13 @@ int cli_events(struct cli *cli)
 {
     static const struct cli_column columns[] = {
         {"AT", "at", false}, {"LEVEL", "level", false}, {"WHAT", "text", false}};
+    json_t *json;
+    int code = cli_get_answer(cli, "/v1/events", &json);
 
-    return show_list(cli, "/v1/events", "events", COLUMNS(columns));
+    if (json)
+        code = cli_table(json_object_get(json, "events"), COLUMNS(columns));
+    json_decref(json);
+    return code;
 }
 
 /* One row per setting; lists and numbers as JSON spells them. */

@@ -7,6 +7,7 @@
  *        tea      tea         tea  | tea
  */
 #include "cli_siblings.h"
+#include "text.h"
 
 #include <stdlib.h>
 
@@ -20,13 +21,8 @@ struct cli_lines cli_lines_of(struct slice text)
     for (size_t i = 0; i < text.size; i++)
         count += text.data[i] == '\n';
     lines.items = calloc(count, sizeof(*lines.items));
-    while (lines.items && text.size > 0) {
-        const uint8_t *end = memchr(text.data, '\n', text.size);
-        size_t size = end ? (size_t)(end - text.data) : text.size;
-
-        lines.items[lines.count++] = slice_of(text.data, size);
-        text = slice_of(text.data + size + (end != NULL), text.size - size - (end != NULL));
-    }
+    while (lines.items && text.size > 0)
+        lines.items[lines.count++] = text_split(&text, '\n');
     return lines;
 }
 

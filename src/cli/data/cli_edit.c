@@ -63,13 +63,6 @@ static bool edit_save(int fd, const struct buffer *text)
     return close(fd) == 0 && done == text->size;
 }
 
-/* Editors end the last line, values often do not. */
-static void edit_trim(struct buffer *text, bool had_end)
-{
-    if (!had_end && text->size > 0 && text->data[text->size - 1] == '\n')
-        text->size--;
-}
-
 int cli_editor(struct buffer *text, char path[CLI_EDIT_PATH])
 {
     const char *room = getenv("TMPDIR");
@@ -92,7 +85,9 @@ int cli_editor(struct buffer *text, char path[CLI_EDIT_PATH])
     buffer_init(text, CLI_BODY_MAX);
     if (!cli_read_file(path, text))
         return CLI_FAILURE;
-    edit_trim(text, had_end);
+    /* Editors end the last line, values often do not. */
+    if (!had_end && text->size > 0 && text->data[text->size - 1] == '\n')
+        text->size--;
     return CLI_DONE;
 }
 

@@ -111,13 +111,6 @@ int cli_history(struct cli *cli)
 
 /* --- purge */
 
-static bool purge_is_unfinished(const json_t *body)
-{
-    const char *type = cli_string(body, "type");
-
-    return type && strcmp(type, "/problems/quorum-timeout") == 0;
-}
-
 /* A key with a long history takes several requests, each of which continues the previous one. */
 static int purge_send(const struct cli *cli, const char *path)
 {
@@ -135,7 +128,8 @@ static int purge_send(const struct cli *cli, const char *path)
         cli_reply_close(&reply);
         code = cli_ask(cli, &request, &reply);
         body = cli_reply_parse(&reply);
-    } while (code == CLI_DONE && purge_is_unfinished(body) && attempts < PURGE_ATTEMPTS_MAX);
+    } while (code == CLI_DONE && cli_has_text(body, "type", "/problems/quorum-timeout") &&
+             attempts < PURGE_ATTEMPTS_MAX);
     (void)snprintf(done, sizeof done, "%s %s",
                    attempts > 1 || cli_is_true(body, "purged") ? "purged" : "nothing to purge:",
                    cli->arguments[0]);

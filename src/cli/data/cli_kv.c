@@ -76,9 +76,7 @@ static void kv_near(const struct cli *cli)
         hint = cli_census_hint(cli, ns, LOOK_MS, room);
     if (!hint)
         return;
-    fputs("hint: ", stderr);
-    cli_plain(stderr, slice_text(hint), false);
-    fputc('\n', stderr);
+    cli_plain_line(stderr, "hint: ", slice_text(hint));
 }
 
 int cli_kv_get(struct cli *cli)

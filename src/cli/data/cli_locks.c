@@ -164,20 +164,14 @@ static void locks_add(json_t *rows, const char *name, const json_t *places, cons
 static int locks_look(const struct cli *cli, const char *ns, const char *key, json_t *rows)
 {
     char path[CLI_URL_MAX];
-    const struct cli_request request = {.method = "GET", .path = path, .expected = 409};
-    struct cli_reply reply;
     json_t *json;
     int code;
 
     cli_url_key(path, "/v1/locks/", slice_text(ns), slice_text(key));
-    code = cli_ask_checked(cli, &request, &reply);
-    if (code == CLI_DONE && reply.status == 200) {
-        json = cli_reply_parse(&reply);
-        locks_add(rows, key, json_object_get(json, "holders"), "holds");
-        locks_add(rows, key, json_object_get(json, "queue"), "waits");
-        json_decref(json);
-    }
-    cli_reply_close(&reply);
+    code = cli_get_optional(cli, path, 409, &json);
+    locks_add(rows, key, json_object_get(json, "holders"), "holds");
+    locks_add(rows, key, json_object_get(json, "queue"), "waits");
+    json_decref(json);
     return code;
 }
 

@@ -1,6 +1,7 @@
 /* cli_rollback.c: previews a rollback, starts it and follows its job. The peer does the work, so it
  * continues if the tool is interrupted. */
 #include "cli_room.h"
+#include "text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -41,17 +42,6 @@ static bool rollback_is(const struct rollback *rollback, const char *state)
 
 /* --- the request */
 
-static int rollback_add_name(struct rollback *rollback, const char *field, const char *name)
-{
-    json_t *text = json_string(name);
-
-    if (!text)
-        return cli_fail(CLI_USAGE, "for other keys, use `key_b64` of POST /v1/rollback/NS",
-                        "the key or prefix must be UTF-8");
-    (void)json_object_set_new(rollback->body, field, text);
-    return CLI_DONE;
-}
-
 static int rollback_parse(struct rollback *rollback)
 {
     const struct cli *cli = rollback->cli;
@@ -77,7 +67,11 @@ static int rollback_parse(struct rollback *rollback)
         return CLI_USAGE;
     (void)json_object_set_new(rollback->body, to ? "to" : "version",
                               json_string(to ? utc : version));
-    return rollback_add_name(rollback, key ? "key" : "prefix", name);
+    if (!text_is_utf8(slice_text(name)))
+        return cli_fail(CLI_USAGE, "for other keys, use `key_b64` of POST /v1/rollback/NS",
+                        "the key or prefix must be UTF-8");
+    (void)json_object_set_new(rollback->body, key ? "key" : "prefix", json_string(name));
+    return CLI_DONE;
 }
 
 /* A preview reads every changed key, which takes as long as it takes unless --timeout is given. */
@@ -110,9 +104,7 @@ static void rollback_print_names(const struct rollback *rollback, FILE *to, cons
 
         if (!cli_has_text(example, "change", change))
             continue;
-        fputs("  ", to);
-        cli_plain(to, slice_of(json_string_value(key), json_string_length(key)), false);
-        fputc('\n', to);
+        cli_plain_line(to, "  ", slice_of(json_string_value(key), json_string_length(key)));
         shown++;
     }
     if (shown < rollback_count(rollback, change))

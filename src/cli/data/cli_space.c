@@ -269,22 +269,6 @@ static bool space_change(json_t *own, const char *word)
     return true;
 }
 
-/* Reads the settings as they are. CLI_DONE also when there are none. */
-static int space_read(const struct cli *cli, const char *path, json_t **own)
-{
-    struct cli_request request = {.method = "GET", .path = path, .expected = 404};
-    struct cli_reply reply;
-    int code = cli_ask_checked(cli, &request, &reply);
-    json_t *shown = NULL;
-
-    if (code == CLI_DONE && reply.status == 200)
-        shown = cli_reply_parse(&reply);
-    *own = code == CLI_DONE ? cli_space_own(shown) : NULL;
-    json_decref(shown);
-    cli_reply_close(&reply);
-    return code;
-}
-
 /* Applies a patch to the body of a PUT, in which null would keep the settings of the history. */
 static void space_merge(json_t *own, json_t *patch)
 {
@@ -309,7 +293,7 @@ int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool
 {
     char url[CLI_URL_MAX + 16];
     bool lacks_quorum, is_strong;
-    json_t *own;
+    json_t *shown, *own;
     int code;
 
     (void)snprintf(url, sizeof(url), "%s%s", path, is_forced ? "?force=true" : "");
@@ -318,9 +302,11 @@ int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool
                    memmem(reply->body.data, reply->body.size, "/problems/quorum-", 17);
     if (code != CLI_DONE || !(lacks_quorum || reply->status == 501))
         return code;
-    code = space_read(cli, path, &own);
+    code = cli_get_optional(cli, path, 404, &shown);
     if (code != CLI_DONE)
         return code;
+    own = cli_space_own(shown);
+    json_decref(shown);
     is_strong = cli_has_text(own, "conflict", "strong");
     if (json_is_null(json_object_get(patch, "replicas")) ||
         (is_strong && json_is_null(json_object_get(patch, "conflict")))) {

@@ -5,7 +5,7 @@
 #include "cli_room.h"
 #include "transfer/cli_backup.h"
 
-#define POLL_NS 200000000
+#define POLL_MS 200
 
 /* Reads the settings of a namespace, which must be strong. */
 static int move_read(const struct cli *cli, const char *path, json_t **shown)
@@ -41,7 +41,7 @@ static int move_wait(const struct cli *cli, const char *path, json_t **shown)
               "command\n",
               stderr);
     while (code == CLI_DONE && json_object_get(*shown, "moving")) {
-        (void)nanosleep(&(struct timespec){.tv_nsec = POLL_NS}, NULL);
+        cli_sleep_ms(POLL_MS);
         code = move_read(cli, path, shown);
     }
     return code;

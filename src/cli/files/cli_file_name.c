@@ -104,35 +104,23 @@ const char *cli_file_type(const char *path)
 /* A URL holds at most two paths, and escaping triples their size. */
 _Static_assert(6 * KEY_SIZE_MAX + 512 < CLI_URL_MAX, "the URL of a listing fits");
 
-static struct writer url_begin(const struct file_name *name, char url[CLI_URL_MAX])
-{
-    struct writer out = writer_over(url, CLI_URL_MAX - 1);
-
-    write_slice(&out, slice_text("/v1/files/"));
-    write_slice(&out, slice_text(name->bucket));
-    return out;
-}
-
 void cli_file_url(const struct file_name *name, char url[CLI_URL_MAX])
 {
-    struct writer out = url_begin(name, url);
-
-    write_u8(&out, '/');
+    cli_url(url, "/v1/files/", slice_text(name->bucket));
     /* Escaped slashes keep a proxy from resolving the dot segments between them. */
-    cli_escape(&out, slice_text(name->path), cli_file_is_relative(name->path));
-    url[out.size] = 0;
+    if (cli_file_is_relative(name->path))
+        cli_url_add_path(url, "/", slice_text(name->path));
+    else
+        cli_url_add(url, "/", slice_text(name->path));
 }
 
 void cli_file_list_url(const struct file_name *prefix, bool is_recursive, const char *after,
                        char url[CLI_URL_MAX])
 {
-    struct writer out = url_begin(prefix, url);
-
-    write_slice(&out, slice_text("?limit=1000&prefix="));
-    cli_escape(&out, slice_text(prefix->path), false);
-    write_slice(&out, slice_text(is_recursive ? "&start_after=" : "&delimiter=%2F&start_after="));
-    cli_escape(&out, slice_text(after), false);
-    url[out.size] = 0;
+    cli_url(url, "/v1/files/", slice_text(prefix->bucket));
+    cli_url_add(url, "?limit=1000&prefix=", slice_text(prefix->path));
+    cli_url_add(url,
+                is_recursive ? "&start_after=" : "&delimiter=%2F&start_after=", slice_text(after));
 }
 
 const char *cli_file_text(const json_t *object, const char *member)

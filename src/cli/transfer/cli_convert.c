@@ -76,25 +76,31 @@ static int convert_ask(struct convert *convert, const struct cli_request *reques
     return code;
 }
 
-/* Writes "/v1/ROOM/NS/KEY" and leaves room behind it. */
-static struct writer convert_path(char path[CLI_URL_MAX], const char *room, const char *ns,
-                                  const json_t *item)
+/* Sets `json` to the JSON at a path, or to NULL if the status is `expected`. */
+static int convert_get(struct convert *convert, const char *path, long expected, json_t **json)
+{
+    struct cli_reply reply;
+    int code = convert_ask(convert, &(struct cli_request){.method = "GET", .path = path}, &reply);
+
+    *json = NULL;
+    if (code == CLI_DONE && reply.status != expected)
+        code =
+            reply.status >= 400 ? cli_problem(convert->cli, &reply) : cli_reply_json(&reply, json);
+    cli_reply_close(&reply);
+    return code;
+}
+
+/* Writes the path of an item's key below a route such as "/v1/kv/". */
+static void convert_path(char path[CLI_URL_MAX], const char *route, const char *ns,
+                         const json_t *item)
 {
     const char *key = cli_string(item, "key");
-    struct writer out = writer_over(path, CLI_URL_MAX - 1);
 
-    write_slice(&out, slice_text("/v1/"));
-    write_slice(&out, slice_text(room));
-    write_u8(&out, '/');
-    cli_escape(&out, slice_text(ns), false);
-    if (key)
-        write_u8(&out, '/');
+    cli_url_key(path, route, slice_text(ns), SLICE_NONE);
     if (json_object_get(item, "key_b64")) /* it is no text, and spelled as in a path already */
-        write_slice(&out, slice_text(key));
-    else if (key)
-        cli_escape(&out, slice_text(key), true);
-    path[out.size] = 0;
-    return out;
+        cli_url_append(path, key);
+    else
+        cli_url_add_path(path, "", slice_text(key));
 }
 
 static void convert_leave(struct convert *convert, const json_t *item, const char *why)
@@ -149,7 +155,7 @@ static int convert_made(struct convert *convert, const json_t *item,
 /* --- strings */
 
 /* Writes the remaining TTL as "?ttl=1500ms". False: it is too long for that parameter. */
-static bool convert_life(struct writer *out, const json_t *item)
+static bool convert_life(char path[CLI_URL_MAX], const json_t *item)
 {
     const char *expires = cli_string(item, "expires");
     struct tm utc = {0};
@@ -164,7 +170,7 @@ static bool convert_life(struct writer *out, const json_t *item)
         left = (long long)timegm(&utc) * 1000 + ms - (long long)cli_cluster_ms();
         snprintf(text, sizeof(text), "?ttl=%lldms", left > LEAST_MS ? left : LEAST_MS);
     }
-    write_slice(out, slice_text(text));
+    cli_url_append(path, text);
     return left <= (long long)TTL_MAX_MS;
 }
 
@@ -172,18 +178,17 @@ static int convert_put(struct convert *convert, const json_t *item, struct slice
                        const struct cli_reply *read)
 {
     char path[CLI_URL_MAX];
-    struct writer out = convert_path(path, "kv", convert->to, item);
     struct cli_request request = {.method = "PUT", .path = path, .body = body, .is_new = true};
 
     if (read) {
         request.type = read->type[0] ? read->type : NULL;
         request.fields = read->kept;
     }
-    if (!convert_life(&out, item)) {
+    convert_path(path, "/v1/kv/", convert->to, item);
+    if (!convert_life(path, item)) {
         convert_leave(convert, item, "its TTL exceeds 3650 days; use `gossamer redis copy`");
         return CLI_DONE;
     }
-    path[out.size] = 0;
     return convert_made(convert, item, &request);
 }
 
@@ -193,7 +198,7 @@ static int convert_value(struct convert *convert, const json_t *item)
     struct cli_reply reply;
     int code;
 
-    (void)convert_path(path, "kv", convert->from, item);
+    convert_path(path, "/v1/kv/", convert->from, item);
     code = convert_ask(convert, &(struct cli_request){.method = "GET", .path = path}, &reply);
     if (code == CLI_DONE && reply.status == 409)
         convert_leave(convert, item,
@@ -238,23 +243,12 @@ static bool convert_arguments(json_t *command, const json_t *page)
 static int convert_page(struct convert *convert, const json_t *item, char *next, json_t **page)
 {
     char path[CLI_URL_MAX];
-    struct writer out = convert_path(path, "crdt", convert->from, item);
-    struct cli_reply reply;
     int code;
 
-    write_slice(&out, slice_text(next[0] ? "?next=" : ""));
-    write_slice(&out, slice_text(next)); /* base64url */
-    path[out.size] = 0;
-    code = convert_ask(convert, &(struct cli_request){.method = "GET", .path = path}, &reply);
-    *page = NULL;
-    next[0] = 0;
-    if (code == CLI_DONE && reply.status >= 400 && reply.status != 404)
-        code = cli_problem(convert->cli, &reply);
-    if (code == CLI_DONE && reply.status != 404)
-        code = cli_reply_json(&reply, page);
-    if (json_is_string(json_object_get(*page, "next")))
-        snprintf(next, CLI_NEXT_MAX, "%s", cli_string(*page, "next"));
-    cli_reply_close(&reply);
+    convert_path(path, "/v1/crdt/", convert->from, item);
+    cli_url_param(path, "next", next[0] ? next : NULL);
+    code = convert_get(convert, path, 404, page);
+    snprintf(next, CLI_NEXT_MAX, "%s", cli_string(*page, "next") ? cli_string(*page, "next") : "");
     return code;
 }
 
@@ -268,7 +262,7 @@ static int convert_make(struct convert *convert, const json_t *item, const json_
         .method = "POST", .path = path, .type = "application/json", .is_new = true};
     int code = CLI_DONE;
 
-    (void)convert_path(path, "redis", convert->to, item);
+    convert_path(path, "/v1/redis/", convert->to, item);
     request.body = slice_text(text ? text : "");
     if (request.body.size > BODY_MAX)
         convert_leave(convert, item, "it exceeds 8 MiB as JSON");
@@ -314,9 +308,8 @@ static void convert_note_siblings(const json_t *item)
     const json_t *key = json_object_get(item, "key");
 
     flockfile(stderr);
-    fputs("warning: only the newest of its conflicting values is copied: ", stderr);
-    cli_plain(stderr, slice_of(json_string_value(key), json_string_length(key)), false);
-    fputc('\n', stderr);
+    cli_plain_line(stderr, "warning: only the newest of its conflicting values is copied: ",
+                   slice_of(json_string_value(key), json_string_length(key)));
     funlockfile(stderr);
 }
 
@@ -389,30 +382,20 @@ static int convert_items(struct convert *convert, const json_t *items)
 
 static int convert_keys(struct convert *convert)
 {
-    char next[CLI_NEXT_MAX] = "", path[CLI_URL_MAX];
-    int code = CLI_DONE;
+    char path[CLI_URL_MAX];
+    json_t *page = NULL;
+    int code;
 
     do {
-        struct writer out = convert_path(path, "kv", convert->from, NULL);
-        struct cli_reply reply = {0};
-        json_t *page = NULL;
-
-        write_slice(&out, slice_text(next[0] ? "?limit=1000&next=" : "?limit=1000"));
-        cli_escape(&out, slice_text(next), false);
-        path[out.size] = 0;
-        next[0] = 0;
-        code = convert_ask(convert, &(struct cli_request){.method = "GET", .path = path}, &reply);
-        if (code == CLI_DONE && reply.status >= 400)
-            code = cli_problem(convert->cli, &reply);
-        if (code == CLI_DONE)
-            code = cli_reply_json(&reply, &page);
-        cli_reply_close(&reply);
+        cli_url(path, "/v1/kv/", slice_text(convert->from));
+        cli_url_append(path, "?limit=1000");
+        cli_url_param(path, "next", cli_string(page, "next"));
+        json_decref(page);
+        code = convert_get(convert, path, 0, &page);
         if (code == CLI_DONE)
             code = convert_items(convert, json_object_get(page, "items"));
-        if (json_is_string(json_object_get(page, "next")))
-            snprintf(next, sizeof(next), "%s", cli_string(page, "next"));
-        json_decref(page);
-    } while (code == CLI_DONE && next[0]);
+    } while (code == CLI_DONE && json_string_length(json_object_get(page, "next")) > 0);
+    json_decref(page);
     return code;
 }
 
@@ -472,25 +455,10 @@ static uint64_t convert_default_ttl(const json_t *settings)
 static int convert_settings(struct convert *convert, const char *ns, char path[CLI_URL_MAX],
                             json_t **settings)
 {
-    struct cli_reply reply = {0};
     int code = cli_space_path(ns, path);
 
     *settings = NULL;
-    if (code == CLI_DONE)
-        code = convert_ask(convert, &(struct cli_request){.method = "GET", .path = path}, &reply);
-    if (code == CLI_DONE && reply.status == 200)
-        code = cli_reply_json(&reply, settings);
-    if (code == CLI_DONE && reply.status >= 400 && reply.status != 404)
-        code = cli_problem(convert->cli, &reply);
-    cli_reply_close(&reply);
-    return code;
-}
-
-static bool convert_is_strong(const json_t *settings)
-{
-    const char *conflict = cli_string(settings, "conflict");
-
-    return conflict && strcmp(conflict, "strong") == 0;
+    return code == CLI_DONE ? convert_get(convert, path, 404, settings) : code;
 }
 
 /* Reads the settings of both namespaces. A new target becomes strong, without a default TTL. */
@@ -500,12 +468,12 @@ static int convert_space(struct convert *convert)
     json_t *source, *json = NULL;
     int code = convert_settings(convert, convert->from, path, &source);
 
-    convert->is_source_strong = convert_is_strong(source);
+    convert->is_source_strong = cli_has_text(source, "conflict", "strong");
     json_decref(source);
     if (code == CLI_DONE)
         code = convert_settings(convert, convert->to, path, &json);
     convert->rows.ttl_ms = convert_default_ttl(json);
-    if (json && !convert_is_strong(json))
+    if (json && !cli_has_text(json, "conflict", "strong"))
         code = cli_fail(CLI_CONFLICT, "choose a new namespace as the target",
                         "%s already has settings and is not strong", convert->to);
     if (code == CLI_DONE && !json) {
