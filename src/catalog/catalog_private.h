@@ -50,7 +50,7 @@ struct catalog {
 
 /* --- catalog_rows.c */
 
-/* Where the first entry stands that is not before this one, or whose name is not less. */
+/* Returns the index of the first entry whose name is not less than `name`. */
 uint32_t catalog_rows_named(const struct catalog_rows *rows, struct slice name);
 /* False: no memory. */
 bool catalog_rows_add(struct catalog_rows *rows, struct catalog_entry *entry);

@@ -319,8 +319,7 @@ int cli_ask_checked(const struct cli *cli, const struct cli_request *request,
 /* cli_get_quietly returns the JSON at a path, or NULL if the request fails. It prints no error. */
 json_t *cli_get_quietly(const struct cli *cli, const char *path);
 /* cli_get_optional sets `json` to the JSON at a path, or to NULL if the status is not 200. It
- * prints and returns an error for any error status but `expected`, unless that is CLI_ANY_STATUS.
- */
+ * reports an error status other than `expected`, or none with CLI_ANY_STATUS. */
 #define CLI_ANY_STATUS (-1)
 int cli_get_optional(const struct cli *cli, const char *path, long expected, json_t **json);
 /* cli_ask_with_json is cli_ask for a request with a JSON body. */

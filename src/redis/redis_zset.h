@@ -28,7 +28,7 @@ struct zset_entry zset_read(const struct redis_parts *zset, const struct redis_s
 /* zset_is_sound looks at what zset_read relies on, of bytes from outside. */
 bool zset_is_sound(const struct redis_parts *zset);
 bool zset_find(const struct redis_parts *zset, struct slice member, double *score);
-/* zset_put gives a member a score, zset_take removes it; they tell whether it was there. */
+/* zset_put gives a member a score, and returns whether the member existed. */
 bool zset_put(struct redis_parts *zset, struct slice member, double score);
 /* zset_take_span removes the entries of a span, which is void then. */
 void zset_take_span(struct redis_parts *zset, const struct zset_span *span);

@@ -212,7 +212,8 @@ void swim_self_record(struct swim *swim, instant now, const struct self_record *
 /* --- swim_gossip.c */
 void swim_emit(struct swim *swim, const struct swim_output *output);
 void swim_emit_member(struct swim *swim, uint32_t slot, int old_rank, uint64_t from);
-/* swim_send puts messages into a datagram; a receiver that is SUSPECT or DEAD hears it first. */
+/* swim_send_member puts messages into a datagram; a receiver that is SUSPECT or DEAD hears it
+ * first. */
 void swim_send_member(struct swim *swim, uint32_t slot, const struct message *messages,
                       unsigned count);
 /* swim_answer goes back the way the question came. */
