@@ -273,10 +273,8 @@ int host_certs_open(struct host *host, const struct host_sockets *sockets)
         return HOST_EXIT_FAILURE;
     driver->host = host;
     if (key_file[0] &&
-        host_secret_text(key_file, driver->eab_key, sizeof driver->eab_key, detail) != STATUS_OK) {
-        host_log(&host->log, LEVEL_ERROR, "acme.eab_key_file: %s", detail);
-        return HOST_EXIT_CONFIG;
-    }
+        host_secret_text(key_file, driver->eab_key, sizeof driver->eab_key, detail) != STATUS_OK)
+        return host_log_exit(&host->log, HOST_EXIT_CONFIG, "acme.eab_key_file: %s", detail);
     if (sockets->proxy_count == 0)
         config.directory = ""; /* it could not answer a challenge */
     host->certificates = driver->sync.certs = certs_new(&config);

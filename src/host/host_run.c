@@ -64,10 +64,8 @@ static int host_start_directory(struct host *host)
 
     host_config_directory(host->config, path);
     status = host_directory_open(&host->directory, path, detail);
-    if (status != STATUS_OK) {
-        host_log(&host->log, LEVEL_ERROR, "%s", detail);
-        return host_setup_exit(status);
-    }
+    if (status != STATUS_OK)
+        return host_log_exit(&host->log, host_setup_exit(status), "%s", detail);
     return host_setup_keys(host, host_keyring_open);
 }
 
@@ -79,10 +77,9 @@ static int host_start_storage(struct host *host, bool *is_recovering)
     enum status status = host_storage_open(&host->storage, &config, is_recovering, detail);
     bool was_long_absent;
 
-    if (status != STATUS_OK) {
-        host_log(&host->log, LEVEL_ERROR, "cannot open the store: %s", detail);
-        return host_setup_exit(status);
-    }
+    if (status != STATUS_OK)
+        return host_log_exit(&host->log, host_setup_exit(status), "cannot open the store: %s",
+                             detail);
     host_log_opened(host, *is_recovering, detail);
     *is_recovering |= config.is_memory && host->directory.boot.counter > 1;
     /* A peer that has former members at its first start has lost its boot counter. */
@@ -119,8 +116,8 @@ static int host_start_node(struct host *host, const struct host_sockets *sockets
         node_cipher_set(host->node, &cipher);
         return HOST_EXIT_OK;
     }
-    host_log(&host->log, LEVEL_ERROR, "cannot initialize the peer: %s", status_text(status));
-    return HOST_EXIT_FAILURE;
+    return host_log_exit(&host->log, HOST_EXIT_FAILURE, "cannot initialize the peer: %s",
+                         status_text(status));
 }
 
 /* The sockets are taken over by the three that use them. */
@@ -142,10 +139,8 @@ static int host_start_rooms(struct host *host, struct host_sockets *sockets, con
     sockets->http_count = 0;
     is_whole &= host_dns_open(host, sockets);
     sockets->dns_count = 0;
-    if (!is_whole || !host->edge || !host->udp || !host->links || !host->http) {
-        host_log(&host->log, LEVEL_ERROR, "out of memory");
-        return HOST_EXIT_FAILURE;
-    }
+    if (!is_whole || !host->edge || !host->udp || !host->links || !host->http)
+        return host_log_exit(&host->log, HOST_EXIT_FAILURE, "out of memory");
     host_setup_traces(host);
     return HOST_EXIT_OK;
 }

@@ -41,21 +41,19 @@ int host_setup_token(const struct host_config *config, char *token, struct host_
     if (name[0] == 0)
         return HOST_EXIT_OK;
     status = host_secret_text(host_setup_secret(name, path), token, HOST_TOKEN_SIZE, detail);
-    if (status != STATUS_OK) {
-        host_log(log, LEVEL_ERROR, "http.admin_token_file: %s", detail);
-        return host_secret_exit(status);
-    }
+    if (status != STATUS_OK)
+        return host_log_exit(log, host_secret_exit(status), "http.admin_token_file: %s", detail);
     if (strncmp(token, "\xef\xbb\xbf", 3) == 0) /* a byte order mark */
         memmove(token, token + 3, strlen(token + 3) + 1);
     for (size = strlen(token); size > 0 && isspace((unsigned char)token[size - 1]); size--)
         token[size - 1] = 0;
     if (size >= TOKEN_SIZE_MIN && !strpbrk(token, " \t\r\n"))
         return HOST_EXIT_OK;
-    host_log(log, LEVEL_ERROR,
-             "http.admin_token_file: %s must contain one word of at least %u characters; generate "
-             "one with `head -c 24 /dev/urandom | base64`",
-             path, TOKEN_SIZE_MIN);
-    return HOST_EXIT_CONFIG;
+    return host_log_exit(
+        log, HOST_EXIT_CONFIG,
+        "http.admin_token_file: %s must contain one word of at least %u characters; generate "
+        "one with `head -c 24 /dev/urandom | base64`",
+        path, TOKEN_SIZE_MIN);
 }
 
 static int setup_own_tls(struct host *host)
@@ -71,10 +69,9 @@ static int setup_own_tls(struct host *host)
 
     if (cert[0] == 0 && key[0] == 0 && client_ca[0] == 0)
         return HOST_EXIT_OK;
-    if (cert[0] == 0 || key[0] == 0) {
-        host_log(&host->log, LEVEL_ERROR, "http.tls: both cert_file and key_file are required");
-        return HOST_EXIT_CONFIG;
-    }
+    if (cert[0] == 0 || key[0] == 0)
+        return host_log_exit(&host->log, HOST_EXIT_CONFIG,
+                             "http.tls: both cert_file and key_file are required");
     status = host_tls_open(&host->tls, &at, detail);
     host_log(&host->log, status == STATUS_OK ? LEVEL_INFO : LEVEL_ERROR, "http.tls: %s", detail);
     return status == STATUS_OK ? HOST_EXIT_OK : host_secret_exit(status);
@@ -97,8 +94,8 @@ static int setup_proxy_tls(struct host *host)
         host->certs = host_tls_new();
     if (host->certs)
         return HOST_EXIT_OK;
-    host_log(&host->log, LEVEL_ERROR, "proxy.tls_listen: cannot set up TLS: out of memory");
-    return HOST_EXIT_CONFIG;
+    return host_log_exit(&host->log, HOST_EXIT_CONFIG,
+                         "proxy.tls_listen: cannot set up TLS: out of memory");
 }
 
 int host_setup_tls(struct host *host)
@@ -124,8 +121,8 @@ int host_setup_log(const struct host_config *config, struct host_log *log)
              slash ? path : ".");
     if (errno == ENOENT && access(directory, W_OK) == 0)
         return HOST_EXIT_OK;
-    host_log(log, LEVEL_ERROR, "proxy.log: cannot write %s: %s", path, strerror(errno));
-    return HOST_EXIT_CONFIG;
+    return host_log_exit(log, HOST_EXIT_CONFIG, "proxy.log: cannot write %s: %s", path,
+                         strerror(errno));
 }
 
 /* --- the cluster key */
@@ -172,13 +169,12 @@ static int host_keys_invited(struct host *host, enum status opened,
 {
     if (opened == STATUS_MISSING) {
         host->keyring = *guest;
-    } else if (memcmp(host->keyring.cluster_id, guest->cluster_id, CLUSTER_ID_SIZE) != 0) {
-        host_log(&host->log, LEVEL_ERROR,
-                 "mesh.seeds: the invite is for a different cluster than the data directory %s. "
-                 "Use an empty directory: --data DIR",
-                 host->directory.path);
-        return HOST_EXIT_CONFIG;
-    }
+    } else if (memcmp(host->keyring.cluster_id, guest->cluster_id, CLUSTER_ID_SIZE) != 0)
+        return host_log_exit(
+            &host->log, HOST_EXIT_CONFIG,
+            "mesh.seeds: the invite is for a different cluster than the data directory %s. "
+            "Use an empty directory: --data DIR",
+            host->directory.path);
     return HOST_EXIT_OK;
 }
 

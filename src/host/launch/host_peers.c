@@ -59,14 +59,13 @@ int host_peers_check_data(const struct host_config *config, struct host_log *log
     if (host_directory_is_used(is_several ? first : alone) ||
         !host_directory_is_used(is_several ? alone : first))
         return HOST_EXIT_OK;
-    host_log(
-        log, LEVEL_ERROR,
+    return host_log_exit(
+        log, HOST_EXIT_CONFIG,
         is_several
             ? "%s contains the data of a single peer: start without --peers, or use another "
               "directory"
             : "%s contains the data of several peers: start with --peers, or use another directory",
         alone);
-    return HOST_EXIT_CONFIG;
 }
 
 /* An address and the ports behind it that the other peers take. */
@@ -117,16 +116,14 @@ int host_peers_check(const struct host_config *config, struct host_log *log)
             return HOST_EXIT_CONFIG;
         }
     }
-    if (host_config_memory(config, host_peers_size(config)) < least) {
-        host_log(log, LEVEL_ERROR, "storage.memory: each of the %u peers needs at least %u MiB",
-                 host_peers_size(config), (unsigned)(least >> 20));
-        return HOST_EXIT_CONFIG;
-    }
+    if (host_config_memory(config, host_peers_size(config)) < least)
+        return host_log_exit(log, HOST_EXIT_CONFIG,
+                             "storage.memory: each of the %u peers needs at least %u MiB",
+                             host_peers_size(config), (unsigned)(least >> 20));
     if (host_peers_socket(config, 1, &socket))
         return HOST_EXIT_OK;
-    host_log(log, LEVEL_ERROR,
-             "storage.dir: the path is too long for the Unix sockets of the peers");
-    return HOST_EXIT_CONFIG;
+    return host_log_exit(log, HOST_EXIT_CONFIG,
+                         "storage.dir: the path is too long for the Unix sockets of the peers");
 }
 
 /* --- texts of several parts */

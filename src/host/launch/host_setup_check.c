@@ -36,11 +36,9 @@ static int host_check_addresses(const struct host_config *config, enum host_sett
             continue;
         endpoint.address.port = 0;
         fd = host_socket_open(&endpoint.address, SOCK_STREAM, &bound);
-        if (fd < 0) {
-            host_log(log, LEVEL_ERROR, "%s: cannot listen on %s: %s", host_setting(id)->key,
-                     listen->items[i], strerror(errno));
-            return HOST_EXIT_BIND;
-        }
+        if (fd < 0)
+            return host_log_exit(log, HOST_EXIT_BIND, "%s: cannot listen on %s: %s",
+                                 host_setting(id)->key, listen->items[i], strerror(errno));
         close(fd);
     }
     return HOST_EXIT_OK;
@@ -115,8 +113,7 @@ static int host_check_data(struct host *trial)
     status = is_awaited ? STATUS_OK : host_directory_check(path, detail);
     if (status == STATUS_OK)
         return host_setup_keys(trial, host_keyring_find);
-    host_log(&trial->log, LEVEL_ERROR, "storage.dir: %s", detail);
-    return host_setup_exit(status);
+    return host_log_exit(&trial->log, host_setup_exit(status), "storage.dir: %s", detail);
 }
 
 /* Warns of memory settings that have no effect or cannot work. */

@@ -265,10 +265,9 @@ int host_super_run(struct host_config *config, int argc, char **argv)
         exit = host_peers_key(config, &super.log);
     if (exit != HOST_EXIT_OK)
         return exit;
-    if (!host_shared_create()) {
-        host_log(&super.log, LEVEL_ERROR, "cannot create shared memory: %s", strerror(errno));
-        return HOST_EXIT_FAILURE;
-    }
+    if (!host_shared_create())
+        return host_log_exit(&super.log, HOST_EXIT_FAILURE, "cannot create shared memory: %s",
+                             strerror(errno));
     super.is_formed = host_peers_has_formed(config);
     host_super_prepare(&super);
     super.ready_at = host_clock_now() + HOST_READY_US;

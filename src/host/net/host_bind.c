@@ -96,37 +96,33 @@ static int host_bind_guard(const struct host_config *config, enum edge_listener_
     bool has_tls = host_bind_has_tls(config, listener);
     char enable[64] = "";
 
-    if (!has_tls && host_bind_tls_is(config, listener, true)) {
-        host_log(log, LEVEL_ERROR, "%s.tls requires http.tls.cert_file and http.tls.key_file",
-                 edge_listener(listener)->name);
-        return HOST_EXIT_CONFIG;
-    }
+    if (!has_tls && host_bind_tls_is(config, listener, true))
+        return host_log_exit(log, HOST_EXIT_CONFIG,
+                             "%s.tls requires http.tls.cert_file and http.tls.key_file",
+                             edge_listener(listener)->name);
     if (host_bind_tls_is(config, listener, false))
         snprintf(enable, sizeof enable, "%s.tls: true, ", edge_listener(listener)->name);
     for (unsigned i = 0; i < listen->count; i++) {
         struct host_endpoint endpoint = host_bind_endpoint(listen, i);
 
-        if (i == HOST_BIND_MAX) {
-            host_log(log, LEVEL_ERROR, "%s: cannot add %s: at most %u addresses are allowed", key,
-                     listen->items[i], HOST_BIND_MAX);
-            return HOST_EXIT_CONFIG;
-        }
+        if (i == HOST_BIND_MAX)
+            return host_log_exit(log, HOST_EXIT_CONFIG,
+                                 "%s: cannot add %s: at most %u addresses are allowed", key,
+                                 listen->items[i], HOST_BIND_MAX);
         if (endpoint.path[0] != 0 || address_is_loopback(&endpoint.address))
             continue;
-        if (!has_token) {
-            host_log(log, LEVEL_ERROR,
-                     "refused for safety: %s %s would accept remote connections without a token. "
-                     "Listen on 127.0.0.1, or set http.admin_token_file",
-                     key, listen->items[i]);
-            return HOST_EXIT_CONFIG;
-        }
-        if (!has_tls && !is_plain_allowed) {
-            host_log(log, LEVEL_ERROR,
-                     "refused for safety: %s %s would accept remote connections without TLS. Set "
-                     "%shttp.tls.cert_file and http.tls.key_file, or http.allow_plaintext: true",
-                     key, listen->items[i], enable);
-            return HOST_EXIT_CONFIG;
-        }
+        if (!has_token)
+            return host_log_exit(
+                log, HOST_EXIT_CONFIG,
+                "refused for safety: %s %s would accept remote connections without a token. "
+                "Listen on 127.0.0.1, or set http.admin_token_file",
+                key, listen->items[i]);
+        if (!has_tls && !is_plain_allowed)
+            return host_log_exit(
+                log, HOST_EXIT_CONFIG,
+                "refused for safety: %s %s would accept remote connections without TLS. Set "
+                "%shttp.tls.cert_file and http.tls.key_file, or http.allow_plaintext: true",
+                key, listen->items[i], enable);
     }
     return HOST_EXIT_OK;
 }
@@ -138,11 +134,10 @@ static int host_bind_check_plain(const struct host_config *config, enum host_set
     const struct host_value *listen = &config->values[id];
 
     for (unsigned i = 0; i < listen->count; i++)
-        if (host_bind_endpoint(listen, i).path[0] != 0 || i == HOST_BIND_MAX) {
-            host_log(log, LEVEL_ERROR, "%s: cannot use %s: expected at most %u IP addresses",
-                     host_setting(id)->key, listen->items[i], HOST_BIND_MAX);
-            return HOST_EXIT_CONFIG;
-        }
+        if (host_bind_endpoint(listen, i).path[0] != 0 || i == HOST_BIND_MAX)
+            return host_log_exit(log, HOST_EXIT_CONFIG,
+                                 "%s: cannot use %s: expected at most %u IP addresses",
+                                 host_setting(id)->key, listen->items[i], HOST_BIND_MAX);
     return HOST_EXIT_OK;
 }
 
@@ -177,11 +172,10 @@ static int host_bind_check_dns(const struct host_config *config, struct host_log
 
     if (dns_domain_read(slice_text(text), &domain))
         return HOST_EXIT_OK;
-    host_log(
-        log, LEVEL_ERROR,
+    return host_log_exit(
+        log, HOST_EXIT_CONFIG,
         "dns.domain: \"%s\" is not a valid domain of at most %u bytes, such as svc.example.net",
         text, DNS_DOMAIN_MAX - 2);
-    return HOST_EXIT_CONFIG;
 }
 
 int host_bind_check(const struct host_config *config, bool has_token, struct host_log *log)
@@ -190,12 +184,10 @@ int host_bind_check(const struct host_config *config, bool has_token, struct hos
     int status;
 
     for (unsigned i = 0; i < hosts->count; i++) {
-        if (strcmp(hosts->items[i], "*") == 0 && !has_token) {
-            host_log(log, LEVEL_ERROR,
-                     "refused for safety: http.hosts \"*\" needs "
-                     "http.admin_token_file");
-            return HOST_EXIT_CONFIG;
-        }
+        if (strcmp(hosts->items[i], "*") == 0 && !has_token)
+            return host_log_exit(log, HOST_EXIT_CONFIG,
+                                 "refused for safety: http.hosts \"*\" needs "
+                                 "http.admin_token_file");
     }
     status = host_bind_check_mesh(config, log);
     if (status == HOST_EXIT_OK)

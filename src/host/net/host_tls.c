@@ -52,9 +52,8 @@ static enum status tls_explain(const char *what, const char *path, char *detail)
 
     if (ERR_SYSTEM_ERROR(error)) /* the file could not even be opened */
         return host_explain_open(ERR_GET_REASON(error), path, detail);
-    snprintf(detail, HOST_DETAIL_SIZE, "%s %.1000s: %s", what, path,
-             reason ? reason : "not usable");
-    return STATUS_BAD;
+    return host_fail(STATUS_BAD, detail, "%s %.1000s: %s", what, path,
+                     reason ? reason : "not usable");
 }
 
 EVP_PKEY *host_tls_parse_key(struct slice pem)
@@ -246,10 +245,8 @@ enum status host_tls_add(struct host_tls **first, const struct host_tls_paths *p
 
     if (!*first)
         *first = host_tls_new();
-    if (!*first) {
-        snprintf(detail, HOST_DETAIL_SIZE, "out of memory");
-        return STATUS_MEMORY;
-    }
+    if (!*first)
+        return host_fail(STATUS_MEMORY, detail, "out of memory");
     if (!host_tls_has_files(*first))
         return tls_load(*first, paths, detail);
     while (*last)

@@ -124,10 +124,8 @@ enum status host_tls_put(struct host_tls *tls, struct slice name, struct host_tl
     const char *why;
     enum status status;
 
-    if (!set_is_name(name)) {
-        snprintf(detail, HOST_DETAIL_SIZE, "a certificate's name must be a lower-case DNS name");
-        return STATUS_BAD;
-    }
+    if (!set_is_name(name))
+        return host_fail(STATUS_BAD, detail, "a certificate's name must be a lower-case DNS name");
     old = map_get(map, name);
     pair = calloc(1, sizeof *pair);
     ERR_clear_error();

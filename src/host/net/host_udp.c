@@ -31,13 +31,13 @@ struct host_udp_socket {
 
 struct host_udp {
     struct host *host;
-    struct host_udp_socket *sockets; /* owned */
     unsigned count;
     bool is_behind;
     struct mmsghdr messages[BATCH]; /* of receiving, as the three below */
     struct iovec parts[BATCH];
     struct sockaddr_storage from[BATCH];
     uint8_t rooms[BATCH][ROOM];
+    struct host_udp_socket sockets[]; /* `count` of them */
 };
 
 /* --- receiving */
@@ -219,16 +219,11 @@ static void host_udp_start(struct host_udp *udp, struct host_udp_socket *socket,
 
 struct host_udp *host_udp_open(struct host *host, const int *sockets, unsigned count)
 {
-    struct host_udp *udp = calloc(1, sizeof *udp);
+    struct host_udp *udp = calloc(1, sizeof *udp + count * sizeof *udp->sockets);
 
     if (!udp)
         return NULL;
     udp->host = host;
-    udp->sockets = calloc(count, sizeof *udp->sockets);
-    if (!udp->sockets) {
-        free(udp);
-        return NULL;
-    }
     udp->count = count;
     for (unsigned i = 0; i < count; i++)
         host_udp_start(udp, &udp->sockets[i], sockets[i]);
@@ -243,6 +238,5 @@ void host_udp_close(struct host_udp *udp)
         ev_io_stop(udp->host->loop, &udp->sockets[i].io);
         close(udp->sockets[i].io.fd);
     }
-    free(udp->sockets);
     free(udp);
 }

@@ -5,20 +5,22 @@
 
 #include "ensure.h"
 
-instant host_clock_now(void)
+static uint64_t clock_us(clockid_t clock)
 {
     struct timespec time;
 
-    ensure(clock_gettime(CLOCK_BOOTTIME, &time) == 0);
+    ensure(clock_gettime(clock, &time) == 0);
     return INSTANT_S(time.tv_sec) + (uint64_t)time.tv_nsec / 1000;
+}
+
+instant host_clock_now(void)
+{
+    return clock_us(CLOCK_BOOTTIME);
 }
 
 uint64_t host_clock_wall_us(void)
 {
-    struct timespec time;
-
-    ensure(clock_gettime(CLOCK_REALTIME, &time) == 0);
-    return INSTANT_S(time.tv_sec) + (uint64_t)time.tv_nsec / 1000;
+    return clock_us(CLOCK_REALTIME);
 }
 
 uint64_t host_clock_wall_ms(void)

@@ -3,10 +3,10 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "host_clock.h"
+#include "date.h"
 
 #define DATE_SIZE 32
 
@@ -45,68 +45,43 @@ static void host_log_quoted(FILE *out, const char *text)
     fputc('"', out);
 }
 
-static void host_log_date(uint64_t wall_ms, const char *format, char date[DATE_SIZE])
-{
-    time_t seconds = (time_t)(wall_ms / 1000);
-    struct tm parts;
-    size_t size;
-
-    gmtime_r(&seconds, &parts);
-    size = format[0] == 'T' ? strftime(date, DATE_SIZE, "%H:%M:%S", &parts)
-                            : strftime(date, DATE_SIZE, "%Y-%m-%dT%H:%M:%S", &parts);
-    snprintf(date + size, DATE_SIZE - size, ".%03u%s", (unsigned)(wall_ms % 1000),
-             format[0] == 'T' ? "" : "Z");
-}
-
-static void host_log_human(struct host_log *log, uint64_t wall_ms, enum trace_level level,
-                           const char *message)
-{
-    char date[DATE_SIZE];
-
-    host_log_date(wall_ms, "T", date);
-    fprintf(log->out, "%s %s%-5s%s ", date, log->is_coloured ? host_level_colours[level] : "",
-            host_level_names[level], log->is_coloured ? "\033[0m" : "");
-    for (; *message != 0; message++)
-        fputc((unsigned char)*message < ' ' ? '?' : *message, log->out);
-}
-
-static void host_log_logfmt(struct host_log *log, uint64_t wall_ms, enum trace_level level,
+/* Writes a line in JSON or logfmt, without its end. */
+static void host_log_fields(struct host_log *log, const char *date, enum trace_level level,
                             const char *message)
 {
-    char date[DATE_SIZE];
+    bool is_json = log->format == HOST_LOG_JSON;
 
-    host_log_date(wall_ms, "D", date);
-    fprintf(log->out, "ts=%s level=%s msg=", date, host_level_names[level]);
+    fprintf(log->out,
+            is_json ? "{\"ts\":\"%s\",\"level\":\"%s\",\"msg\":" : "ts=%s level=%s msg=", date,
+            host_level_names[level]);
     host_log_quoted(log->out, message);
     if (log->peer.size != 0)
-        fprintf(log->out, " peer=%s", log->peer.text);
+        fprintf(log->out, is_json ? ",\"peer\":\"%s\"" : " peer=%s", log->peer.text);
 }
 
-static void host_log_json(struct host_log *log, uint64_t wall_ms, enum trace_level level,
-                          const char *message)
+static void host_log_human(struct host_log *log, const char *date, enum trace_level level,
+                           const char *message)
 {
-    char date[DATE_SIZE];
-
-    host_log_date(wall_ms, "D", date);
-    fprintf(log->out, "{\"ts\":\"%s\",\"level\":\"%s\",\"msg\":", date, host_level_names[level]);
-    host_log_quoted(log->out, message);
-    if (log->peer.size != 0)
-        fprintf(log->out, ",\"peer\":\"%s\"", log->peer.text);
+    fprintf(log->out, "%.12s %s%-5s%s ", strchr(date, 'T') + 1,
+            log->is_coloured ? host_level_colours[level] : "", host_level_names[level],
+            log->is_coloured ? "\033[0m" : "");
+    for (; *message != 0; message++)
+        fputc((unsigned char)*message < ' ' ? '?' : *message, log->out);
 }
 
 void host_log_line(struct host_log *log, uint64_t wall_ms, enum trace_level level,
                    const char *message, uint32_t repeated)
 {
     bool is_json = log->format == HOST_LOG_JSON;
+    char date[DATE_SIZE] = "";
 
+    date_rfc3339(wall_ms, date);
     if (log->is_journal)
         fprintf(log->out, "<%d>", host_level_priorities[level]);
-    if (is_json)
-        host_log_json(log, wall_ms, level, message);
-    else if (log->format == HOST_LOG_HUMAN)
-        host_log_human(log, wall_ms, level, message);
+    if (log->format == HOST_LOG_HUMAN)
+        host_log_human(log, date, level, message);
     else
-        host_log_logfmt(log, wall_ms, level, message);
+        host_log_fields(log, date, level, message);
     if (repeated != 0)
         fprintf(log->out, is_json ? ",\"repeated\":%" PRIu32 : " repeated=%" PRIu32, repeated);
     fputs(is_json ? "}\n" : "\n", log->out);
@@ -124,6 +99,18 @@ void host_log(struct host_log *log, enum trace_level level, const char *format, 
     vsnprintf(message, sizeof message, format, arguments);
     va_end(arguments);
     host_log_line(log, host_clock_wall_ms(), level, message, 0);
+}
+
+int host_log_exit(struct host_log *log, int exit, const char *format, ...)
+{
+    char message[HOST_LOG_TEXT_SIZE];
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(message, sizeof message, format, arguments);
+    va_end(arguments);
+    host_log(log, LEVEL_ERROR, "%s", message);
+    return exit;
 }
 
 void host_log_trace(struct host_log *log, uint64_t wall_ms, enum trace_code code,

@@ -36,6 +36,9 @@ void host_log_init(struct host_log *log, FILE *out, enum trace_level level,
 /* host_log writes one line in the manner of printf, dated with the wall clock. */
 void host_log(struct host_log *log, enum trace_level level, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* host_log_exit logs an error, and returns the exit status `exit`. */
+int host_log_exit(struct host_log *log, int exit, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 /* host_log_trace writes a trace point of the core, at most HOST_LOG_RATE per second of each; what
  * was left out is told with the next one. `wall_ms` as in events. */
 void host_log_trace(struct host_log *log, uint64_t wall_ms, enum trace_code code,

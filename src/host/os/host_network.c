@@ -4,18 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Whether the first `bits` bits of two addresses are the same. */
-static bool network_is_same(const uint8_t *a, const uint8_t *b, unsigned bits)
-{
-    unsigned whole = bits / 8, rest = bits % 8;
-
-    return memcmp(a, b, whole) == 0 && (rest == 0 || (a[whole] ^ b[whole]) >> (8 - rest) == 0);
-}
-
 bool host_network_has(const struct host_network *network, const struct address *address)
 {
-    return network->address.family == address->family &&
-           network_is_same(network->address.ip, address->ip, network->bits);
+    const uint8_t *a = network->address.ip, *b = address->ip;
+    unsigned whole = network->bits / 8, rest = network->bits % 8;
+
+    return network->address.family == address->family && memcmp(a, b, whole) == 0 &&
+           (rest == 0 || (a[whole] ^ b[whole]) >> (8 - rest) == 0);
 }
 
 bool host_network_parse(const char *text, struct host_network *network)

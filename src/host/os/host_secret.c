@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pwd.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,6 +35,16 @@ void host_random(void *into, size_t size)
 void host_wipe(void *bytes, size_t size)
 {
     explicit_bzero(bytes, size);
+}
+
+enum status host_fail(enum status status, char *detail, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(detail, HOST_DETAIL_SIZE, format, arguments);
+    va_end(arguments);
+    return status;
 }
 
 bool host_directory_is_used(const char *path)
@@ -90,17 +101,14 @@ static enum status host_explain_permission(const char *path, const char *what, c
     struct stat info;
 
     host_user_text(geteuid(), us);
-    if (stat(path, &info) != 0) {
-        snprintf(detail, HOST_DETAIL_SIZE, "%s %.400s: permission denied for user %s", what, path,
-                 us);
-        return STATUS_PERMISSION;
-    }
+    if (stat(path, &info) != 0)
+        return host_fail(STATUS_PERMISSION, detail, "%s %.400s: permission denied for user %s",
+                         what, path, us);
     host_user_text(info.st_uid, owner);
     host_remedy(path, &info, us, remedy, sizeof remedy);
-    snprintf(detail, HOST_DETAIL_SIZE,
-             "%s %.400s: permission denied for user %s; it belongs to %s (mode %04o). %s", what,
-             path, us, owner, (unsigned)(info.st_mode & 07777), remedy);
-    return STATUS_PERMISSION;
+    return host_fail(STATUS_PERMISSION, detail,
+                     "%s %.400s: permission denied for user %s; it belongs to %s (mode %04o). %s",
+                     what, path, us, owner, (unsigned)(info.st_mode & 07777), remedy);
 }
 
 enum status host_explain(enum status status, const char *path, const char *what, char *detail)
@@ -115,8 +123,7 @@ enum status host_explain_open(int error, const char *path, char *detail)
 {
     if (error != ENOENT)
         return host_explain(host_file_status(error), path, "cannot read", detail);
-    snprintf(detail, HOST_DETAIL_SIZE, "%.800s does not exist", path);
-    return STATUS_MISSING;
+    return host_fail(STATUS_MISSING, detail, "%.800s does not exist", path);
 }
 
 /* Its owner alone, or root and who reads it through a group: so Debian's packages keep secrets
@@ -134,17 +141,14 @@ static enum status host_secret_check(int fd, const char *path, char *detail)
 {
     struct stat info;
 
-    if (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode)) {
-        snprintf(detail, HOST_DETAIL_SIZE, "%.800s is not a file", path);
-        return STATUS_IO;
-    }
-    if (!host_secret_is_kept(&info)) {
-        snprintf(detail, HOST_DETAIL_SIZE,
-                 "%.800s contains a secret, but other users can access it (mode %04o). Try: chmod "
-                 "600 %.800s",
-                 path, (unsigned)(info.st_mode & 07777), path);
-        return STATUS_PERMISSION;
-    }
+    if (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode))
+        return host_fail(STATUS_IO, detail, "%.800s is not a file", path);
+    if (!host_secret_is_kept(&info))
+        return host_fail(
+            STATUS_PERMISSION, detail,
+            "%.800s contains a secret, but other users can access it (mode %04o). Try: chmod "
+            "600 %.800s",
+            path, (unsigned)(info.st_mode & 07777), path);
     if (info.st_uid != geteuid() && info.st_uid != 0)
         return host_explain_permission(path, "refusing to use the secret in", detail);
     return STATUS_OK;

@@ -25,6 +25,9 @@ enum status host_secret_text(const char *path, char *into, size_t room, char *de
 /* host_explain writes "<what> <path>: ..." to `detail`; for PERMISSION also who owns the path and
  * the line that would change it. Returns the status, MISSING as IO. */
 enum status host_explain(enum status status, const char *path, const char *what, char *detail);
+/* host_fail writes a message into `detail`, and returns `status`. */
+enum status host_fail(enum status status, char *detail, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 /* host_explain_open says why a file cannot be opened, by its errno. Returns the status. */
 enum status host_explain_open(int error, const char *path, char *detail);
 

@@ -13,6 +13,7 @@
 #include "os/host_network.h"
 #include "os/host_sys.h"
 #include "core/host_watch.h"
+#include "os/host_secret.h"
 
 #define ACCEPTS_MAX 16u            /* per turn and listener */
 #define LAST_TURNS 64u             /* of them when a listener closes */
@@ -251,6 +252,7 @@ static void proxy_on_accept(struct ev_loop *loop, ev_io *watcher, int events)
     if (!ev_is_active(&proxy->look))
         ev_timer_again(loop, &proxy->look);
     for (unsigned i = 0; i < ACCEPTS_MAX; i++) {
+        struct host_proxy_client *client;
         struct sockaddr_storage storage;
         struct address from;
         int fd = -1;
@@ -265,15 +267,10 @@ static void proxy_on_accept(struct ev_loop *loop, ev_io *watcher, int events)
         if (fd < 0)
             return;
         from = host_socket_from(&storage);
-        if (fd < proxy->files_max) {
-            struct host_proxy_client *client =
-                host_proxy_client_new(proxy, fd, &from, listener->is_tls);
-
-            if (client)
-                proxy_admit(client, listener);
-        } else {
+        if (fd >= proxy->files_max)
             close(fd);
-        }
+        else if ((client = host_proxy_client_new(proxy, fd, &from, listener->is_tls)))
+            proxy_admit(client, listener);
     }
 }
 
@@ -353,7 +350,6 @@ static uint16_t proxy_tls_port(const struct host_sockets *sockets)
 
 bool host_proxy_open(struct host *host, const struct host_sockets *sockets)
 {
-    struct seal_entropy entropy = host_entropy();
     uint8_t seed[HASH_SEED_SIZE];
     struct host_proxy *proxy;
     struct host_h2_home home = {NULL, host_proxy_client_serve, host_proxy_client_left};
@@ -368,7 +364,7 @@ bool host_proxy_open(struct host *host, const struct host_sockets *sockets)
     if (proxy->h2)
         host_h2_count_in(proxy->h2, &proxy->origins);
     proxy->host = host;
-    entropy.fill(entropy.context, seed, sizeof seed);
+    host_random(seed, sizeof seed);
     proxy->table = proxy_new(node_catalog(host->node), seed);
     list_init(&proxy->woken);
     proxy->site = (struct proxy_target){.id = slice_text(SITE_SERVICE), .is_live = true};
@@ -379,10 +375,10 @@ bool host_proxy_open(struct host *host, const struct host_sockets *sockets)
         list_init(&proxy->waits[i]);
     list_init(&proxy->names);
     proxy_set_patience(proxy);
-    if (proxy->table)
+    if (proxy->table) {
         proxy_panic(proxy->table, (unsigned)host_config_number(host->config, SETTING_PROXY_PANIC));
-    if (proxy->table)
         proxy_https_port(proxy->table, proxy_tls_port(sockets));
+    }
     ev_timer_init(&proxy->look, proxy_on_look, LOOK_S, LOOK_S);
     ev_timer_init(&proxy->next, proxy_on_next, 0., 0.);
     proxy->look.data = proxy->next.data = proxy;

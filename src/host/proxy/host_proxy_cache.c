@@ -11,11 +11,6 @@
 #define SLOW_US INSTANT_S(1) /* so long others wait for the rest of an answer that has begun */
 #define WOKEN_MAX 64u        /* clients that go on in one turn of the loop */
 
-static void cache_measure(const struct host_proxy *proxy)
-{
-    metric_set(&proxy->host->metrics, METRIC_PROXY_CACHE_BYTES, proxy_cached_bytes(proxy->table));
-}
-
 /* Has the loop come to those who need not wait any longer. */
 static void cache_wake(struct host_proxy *proxy)
 {
@@ -164,5 +159,5 @@ void host_proxy_cache_leave(struct host_proxy_client *client, bool is_whole)
     client->down.visit = NULL;
     proxy_cache_leave(&client->visit, is_whole, &proxy->woken);
     cache_wake(proxy);
-    cache_measure(proxy);
+    metric_set(&proxy->host->metrics, METRIC_PROXY_CACHE_BYTES, proxy_cached_bytes(proxy->table));
 }

@@ -33,10 +33,8 @@ enum status host_directory_make(const char *path, char *detail)
     size_t size = strlen(path);
     struct stat info;
 
-    if (size == 0 || size >= sizeof part) {
-        snprintf(detail, HOST_DETAIL_SIZE, "the name of the data directory is empty or too long");
-        return STATUS_IO;
-    }
+    if (size == 0 || size >= sizeof part)
+        return host_fail(STATUS_IO, detail, "the name of the data directory is empty or too long");
     for (size_t i = 1; i <= size; i++) {
         if (path[i] != '/' && path[i] != 0)
             continue;
@@ -55,8 +53,7 @@ enum status host_directory_make(const char *path, char *detail)
     }
     if (stat(path, &info) == 0 && S_ISDIR(info.st_mode))
         return STATUS_OK;
-    snprintf(detail, HOST_DETAIL_SIZE, "%.800s is not a directory", path);
-    return STATUS_IO;
+    return host_fail(STATUS_IO, detail, "%.800s is not a directory", path);
 }
 
 static enum status host_directory_lock(struct host_directory *directory, char *detail)
@@ -77,11 +74,11 @@ static enum status host_directory_lock(struct host_directory *directory, char *d
         return STATUS_OK;
     if (errno != EWOULDBLOCK)
         return host_explain(host_file_status(errno), path, "cannot lock", detail);
-    snprintf(detail, HOST_DETAIL_SIZE,
-             "another gossamerd is using the data directory %.700s; stop it or choose another "
-             "storage.dir",
-             directory->path);
-    return STATUS_BUSY;
+    return host_fail(
+        STATUS_BUSY, detail,
+        "another gossamerd is using the data directory %.700s; stop it or choose another "
+        "storage.dir",
+        directory->path);
 }
 
 static enum status host_directory_make_key(struct host_directory *directory, char *detail)
@@ -110,11 +107,11 @@ static enum status host_directory_find(const struct host_directory *directory, c
 
 static enum status host_directory_bad_key(const char *path, const char *how, char *detail)
 {
-    snprintf(detail, HOST_DETAIL_SIZE,
-             "%.800s %s. Restore the file from a backup, or start with an empty directory and "
-             "--join: the peer will then get a new identity and fetch its data from the others",
-             path, how);
-    return STATUS_CORRUPT;
+    return host_fail(
+        STATUS_CORRUPT, detail,
+        "%.800s %s. Restore the file from a backup, or start with an empty directory and "
+        "--join: the peer will then get a new identity and fetch its data from the others",
+        path, how);
 }
 
 /* Reads the identity. Where none was ever, one is made, unless we only look. */
@@ -170,12 +167,12 @@ static enum status host_directory_read_boot(struct host_directory *directory, ch
         directory->boot.counter = bytes_load_u64(bytes);
         return STATUS_OK;
     }
-    snprintf(detail, HOST_DETAIL_SIZE,
-             "%.400s is damaged. Move the directory away and start with one that contains only "
-             "identity.key, cluster.key and members: the peer will then fetch its data from the "
-             "other peers",
-             path);
-    return STATUS_CORRUPT;
+    return host_fail(
+        STATUS_CORRUPT, detail,
+        "%.400s is damaged. Move the directory away and start with one that contains only "
+        "identity.key, cluster.key and members: the peer will then fetch its data from the "
+        "other peers",
+        path);
 }
 
 enum status host_directory_boot(struct host_directory *directory, char *detail)
@@ -203,10 +200,8 @@ static enum status host_directory_look(const char *path, char *detail)
     struct stat info;
     char *slash;
 
-    if (stat(path, &info) == 0 && !S_ISDIR(info.st_mode)) {
-        snprintf(detail, HOST_DETAIL_SIZE, "%.800s is not a directory", path);
-        return STATUS_IO;
-    }
+    if (stat(path, &info) == 0 && !S_ISDIR(info.st_mode))
+        return host_fail(STATUS_IO, detail, "%.800s is not a directory", path);
     snprintf(at, sizeof at, "%s", path);
     while (access(at, F_OK) != 0 && errno == ENOENT && strcmp(at, ".") != 0) {
         slash = strrchr(at, '/');

@@ -21,18 +21,15 @@ enum status host_keyring_read(struct seal_keyring *ring, const char *path, char 
     if (status == STATUS_OK)
         status = seal_keyring_parse(ring, slice_of(text, size));
     host_wipe(text, sizeof text);
-    if (status == STATUS_FOREIGN) {
-        snprintf(detail, HOST_DETAIL_SIZE, "%.800s was written by another version of Gossamer",
-                 path);
-        return STATUS_UNSUPPORTED;
-    }
-    if (status == STATUS_BAD || status == STATUS_TOO_LARGE) {
-        snprintf(detail, HOST_DETAIL_SIZE,
-                 "%.800s is damaged or is not a cluster key file. Copy cluster.key from another "
-                 "peer of the cluster",
-                 path);
-        return STATUS_CORRUPT;
-    }
+    if (status == STATUS_FOREIGN)
+        return host_fail(STATUS_UNSUPPORTED, detail,
+                         "%.800s was written by another version of Gossamer", path);
+    if (status == STATUS_BAD || status == STATUS_TOO_LARGE)
+        return host_fail(
+            STATUS_CORRUPT, detail,
+            "%.800s is damaged or is not a cluster key file. Copy cluster.key from another "
+            "peer of the cluster",
+            path);
     return status;
 }
 
@@ -62,16 +59,15 @@ enum status host_keyring_find(struct seal_keyring *ring, const char *directory,
     status = host_keyring_read(ring, path, detail);
     if (status != STATUS_MISSING)
         return status;
-    if (secret_file && secret_file[0] != 0) {
+    if (secret_file && secret_file[0] != 0)
         return host_keyring_read(ring, secret_file, detail);
-    } else if (has_seeds) {
-        snprintf(detail, HOST_DETAIL_SIZE,
-                 "this peer has seeds but no cluster key. Join with a token instead (run `gossamer "
-                 "invite` on a member), or copy cluster.key from a peer of the cluster and set "
-                 "mesh.secret_file to its path (or put it at %.800s, mode 0600)",
-                 path);
-        return STATUS_MISSING;
-    }
+    if (has_seeds)
+        return host_fail(
+            STATUS_MISSING, detail,
+            "this peer has seeds but no cluster key. Join with a token instead (run `gossamer "
+            "invite` on a member), or copy cluster.key from a peer of the cluster and set "
+            "mesh.secret_file to its path (or put it at %.800s, mode 0600)",
+            path);
     seal_keyring_make(ring, &entropy);
     return STATUS_OK;
 }

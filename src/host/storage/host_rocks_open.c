@@ -58,8 +58,7 @@ void host_rocks_mark(struct host_rocks *rocks, bool is_now)
     is_now |= atomic_exchange(&rocks->is_mark_due, false);
     if (!is_now && host_rocks_now_ms() - rocks->mark_written_ms < rocks->options.mark_interval_ms)
         return;
-    if (host_rocks_write_mark(rocks) != STATUS_OK)
-        return; /* the next interval tries again */
+    (void)host_rocks_write_mark(rocks); /* after a failure, the next interval tries again */
 }
 
 /* Reads what the marks require of the store, and the state of its manifest. This must precede the
@@ -157,10 +156,10 @@ static enum status host_rocks_may_replace(struct host_rocks *rocks, char *detail
         rocks->replaced_count = 0;
     if (rocks->replaced_count < STORE_REPLACE_MAX)
         return STATUS_OK;
-    snprintf(detail, HOST_DETAIL_SIZE,
-             "%.500s is damaged again, and has already been replaced %u times; check the disk",
-             rocks->database, STORE_REPLACE_MAX);
-    return STATUS_CORRUPT;
+    return host_fail(
+        STATUS_CORRUPT, detail,
+        "%.500s is damaged again, and has already been replaced %u times; check the disk",
+        rocks->database, STORE_REPLACE_MAX);
 }
 
 /* Moves the store to db.corrupt-1, -2, ...: nothing is thrown away that an operator could want. */
@@ -187,8 +186,7 @@ static enum status host_rocks_set_aside(struct host_rocks *rocks, const char *fr
             aside, reason);
         return host_file_sync_directory(rocks->directory);
     }
-    snprintf(detail, HOST_DETAIL_SIZE, "cannot move %.500s out of the way (%s)", from, reason);
-    return STATUS_IO;
+    return host_fail(STATUS_IO, detail, "cannot move %.500s out of the way (%s)", from, reason);
 }
 
 /* Opens the store if it has no damage but a torn log. */
@@ -290,14 +288,12 @@ static enum status host_rocks_rebuild(struct host_rocks *rocks, const char *dama
 
     if (status == STATUS_MISSING)
         status = host_rocks_salvage(rocks, damaged, &rows);
-    if (status == STATUS_IO) {
-        snprintf(
-            detail, HOST_DETAIL_SIZE,
+    if (status == STATUS_IO)
+        return host_fail(
+            STATUS_IO, detail,
             "cannot copy the readable rows of %.500s; check the disk and its free space, or move "
             "that directory away to fetch the data from the other peers",
             damaged);
-        return STATUS_IO;
-    }
     status = host_rocks_set_aside(rocks, damaged, aside, detail);
     if (status == STATUS_OK)
         snprintf(detail, HOST_DETAIL_SIZE,
