@@ -115,13 +115,6 @@ static int apply_run(const struct apply *apply, size_t total)
     return CLI_DONE;
 }
 
-static int apply_confirm(const struct cli *cli, size_t total)
-{
-    if (cli_consent_possible(cli) != CLI_DONE)
-        return CLI_USAGE;
-    return cli_consent(cli, "This will make %zu change%s.", total, total == 1 ? "" : "s");
-}
-
 static int apply_finish(const struct apply *apply, bool is_json)
 {
     json_t *changes = cli_apply_json(apply);
@@ -133,10 +126,11 @@ static int apply_finish(const struct apply *apply, bool is_json)
         cli_apply_show(apply, stdout);
     if (applies && cli_is_asked(apply->cli) && (is_json || !isatty(STDOUT_FILENO)))
         cli_apply_show(apply, stderr);
-    if (applies)
-        code = apply_confirm(apply->cli, total);
-    else
+    if (!applies)
         fputs(total > 0 ? "dry run: nothing was changed\n" : "no changes\n", stderr);
+    else if ((code = cli_consent_possible(apply->cli)) == CLI_DONE)
+        code =
+            cli_consent(apply->cli, "This will make %zu change%s.", total, total == 1 ? "" : "s");
     if (applies && code == CLI_DONE)
         code = apply_run(apply, total);
     if (is_json && code == CLI_DONE)

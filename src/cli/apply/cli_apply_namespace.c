@@ -11,11 +11,11 @@ static void namespace_trim(json_t *settings)
     json_t *value;
     void *next;
 
-    if (strcmp(cli_file_text(settings, "history"), "off") == 0)
+    if (cli_has_text(settings, "history", "off"))
         (void)json_object_del(settings, "history");
-    if (strcmp(cli_file_text(settings, "eviction"), "noeviction") == 0)
+    if (cli_has_text(settings, "eviction", "noeviction"))
         (void)json_object_del(settings, "eviction");
-    if (strcmp(cli_file_text(settings, "placement"), "spread") == 0)
+    if (cli_has_text(settings, "placement", "spread"))
         (void)json_object_del(settings, "placement");
     json_object_foreach_safe(settings, next, name, value)
     {
@@ -93,7 +93,7 @@ static int namespace_validate(const struct apply *apply, struct apply_entry *ent
 /* Finds the changes that are valid by themselves, but impossible for this namespace. */
 static int namespace_check(const struct apply *apply, const struct apply_entry *entry)
 {
-    bool was_strong = strcmp(cli_file_text(entry->before, "conflict"), "strong") == 0;
+    bool was_strong = cli_has_text(entry->before, "conflict", "strong");
 
     if (json_object_get(entry->before, "replicas") && !json_object_get(entry->after, "replicas"))
         return cli_apply_fail(apply, cli_apply_line(entry, "replicas"),

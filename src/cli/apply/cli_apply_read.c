@@ -403,7 +403,7 @@ static int read_yaml(struct apply *apply, struct slice text)
 int cli_apply_read(struct apply *apply, struct slice bytes)
 {
     const char *encoding = cli_encoding_mark(&bytes);
-    struct buffer text;
+    struct buffer text = {.max = 2 * bytes.size};
     const uint8_t *nul;
     bool is_valid;
     size_t bad;
@@ -411,7 +411,6 @@ int cli_apply_read(struct apply *apply, struct slice bytes)
 
     if (bytes.size == 0)
         return cli_apply_fail(apply, 1, "the file is empty");
-    buffer_init(&text, 2 * bytes.size);
     is_valid = cli_encoding_read(bytes, encoding ? encoding : "UTF-8", &text, &bad);
     nul = text.size > 0 ? memchr(text.data, 0, text.size) : NULL; /* the parser would stop there */
     if (nul)

@@ -82,8 +82,7 @@ static void show_files(FILE *out, json_t *files)
         if (count++ >= FILES_SHOWN)
             continue;
         fprintf(out, "    %s ", json_string_value(sign));
-        cli_plain(out, slice_text(path), false);
-        fputc('\n', out);
+        cli_plain_line(out, "", slice_text(path));
     }
     if (count > FILES_SHOWN)
         fprintf(out, "    and %zu more\n", count - FILES_SHOWN);

@@ -27,10 +27,7 @@ static int site_begin(const struct apply *apply, const char *host, struct site *
 /* Sets `is_same` to whether a local file has the content of an entry of a listing. */
 static int site_compare_file(int root, const char *path, const json_t *stored, bool *is_same)
 {
-    int parent = cli_file_parent(root, path, false), code = CLI_DONE;
-    int fd = parent < 0 ? -1
-                        : openat(parent, cli_file_base(path),
-                                 O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    int fd = cli_file_open(root, path), code = CLI_DONE;
     char digest[FILE_MD5_SIZE];
     struct stat about;
     MD5_CTX md5;
@@ -43,8 +40,6 @@ static int site_compare_file(int root, const char *path, const json_t *stored, b
                    strcmp(MD5End(&md5, digest), cli_file_text(stored, "etag")) == 0;
     if (fd >= 0)
         close(fd);
-    if (parent >= 0)
-        close(parent);
     return code;
 }
 

@@ -234,8 +234,7 @@ static int doctor_tell(const struct doctor *doctor)
         fputs(": ", stdout);
         cli_plain(stdout, slice_text(cli_string(finding, "text")), false);
         fputs(next[0] ? "; " : "", stdout);
-        cli_plain(stdout, slice_text(next), false);
-        putchar('\n');
+        cli_plain_line(stdout, "", slice_text(next));
     }
     if (doctor->cli->is_json)
         (void)cli_put_json(json_pack("{s:O, s:O}", "findings", doctor->findings, "suggestions",

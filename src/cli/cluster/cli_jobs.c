@@ -20,11 +20,8 @@ static const char *jobs_size(const json_t *value, char room[32])
         size /= 1024;
         unit++;
     }
-    if (json_is_number(value))
-        snprintf(room, 32, unit ? "%.1f %s" : "%.0f %s", size, units[unit]);
-    else
-        snprintf(room, 32, "-");
-    return room;
+    snprintf(room, 32, unit ? "%.1f %s" : "%.0f %s", size, units[unit]);
+    return json_is_number(value) ? room : "-";
 }
 
 /* What a job counts: bytes, or keys. */

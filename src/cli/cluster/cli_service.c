@@ -89,15 +89,9 @@ bool cli_is_ascii(const char *text)
 
 int cli_service_path(const char *name, char path[CLI_URL_MAX])
 {
-    struct writer out = writer_over(path, CLI_URL_MAX - 100);
-
-    write_slice(&out, slice_text("/v1/services"));
-    if (name)
-        write_u8(&out, '/');
-    cli_escape(&out, slice_text(name ? name : ""), false);
-    if (out.is_full || (name && !name[0]))
-        return cli_fail(CLI_USAGE, NULL, "invalid service name \"%s\"", name ? name : "");
-    path[out.size] = 0;
+    cli_url(path, name ? "/v1/services/" : "/v1/services", slice_text(name ? name : ""));
+    if (name && (!name[0] || strlen(path) > CLI_URL_MAX - 100)) /* callers append a query */
+        return cli_fail(CLI_USAGE, NULL, "invalid service name \"%s\"", name);
     return CLI_DONE;
 }
 

@@ -108,7 +108,7 @@ int cli_health(struct cli *cli)
         cli_reply_close(&reply);
         if (code == CLI_DONE || is_over)
             return code;
-        nanosleep(&(struct timespec){.tv_nsec = 200000000}, NULL);
+        cli_sleep_ms(200);
     }
 }
 
@@ -202,9 +202,9 @@ int cli_ring_show(struct cli *cli)
     if (!json)
         return code;
     code = cli_table(cli_by_name(json_object_get(json, "peers"), "peer"), COLUMNS(columns));
-    printf("%s partitions", CLI_TEXT(json, "partitions"));
-    printf(", %s under-replicated", CLI_TEXT(json, "under_replicated"));
-    printf(", %s without a quorum\n", CLI_TEXT(json, "unavailable"));
+    printf("%s partitions, %s under-replicated, %s without a quorum\n",
+           CLI_TEXT(json, "partitions"), CLI_TEXT(json, "under_replicated"),
+           CLI_TEXT(json, "unavailable"));
     json_decref(json);
     return code;
 }

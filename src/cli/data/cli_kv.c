@@ -130,7 +130,7 @@ static unsigned long kv_values(const struct cli *cli, struct cli_reply *reply)
 
 bool cli_is_missing(const struct cli *cli)
 {
-    struct cli_reply reply = {0};
+    struct cli_reply reply;
 
     (void)kv_values(cli, &reply);
     cli_reply_close(&reply);
@@ -233,8 +233,6 @@ int cli_kv_del(struct cli *cli)
 {
     struct cli_request request = {.method = "DELETE"};
     char path[CLI_URL_MAX];
-    struct cli_reply seen;
-    int code;
 
     if (cli->options[OPTION_PREFIX] && (cli->options[OPTION_FENCE] || cli->options[OPTION_CONTEXT]))
         return cli_fail(CLI_USAGE, NULL, "--fence and --context cannot be used with --prefix");
@@ -242,10 +240,7 @@ int cli_kv_del(struct cli *cli)
         return cli_kv_erase(cli);
     if (cli_key_path(cli, path) != CLI_DONE)
         return CLI_USAGE;
-    (void)kv_values(cli, &seen);
-    code = kv_written(cli, &request, seen.status == 404 ? "no such key:" : "deleted");
-    cli_reply_close(&seen);
-    return code;
+    return kv_written(cli, &request, cli_is_missing(cli) ? "no such key:" : "deleted");
 }
 
 /* --- lists */

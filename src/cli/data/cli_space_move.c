@@ -10,13 +10,10 @@
 /* Reads the settings of a namespace, which must be strong. */
 static int move_read(const struct cli *cli, const char *path, json_t **shown)
 {
-    struct cli_request request = {.method = "GET", .path = path, .expected = 404};
-    struct cli_reply reply;
-    int code = cli_ask_patiently(cli, &request, &reply);
+    int code;
 
     json_decref(*shown);
-    *shown = cli_reply_parse(&reply);
-    cli_reply_close(&reply);
+    code = cli_get_patiently(cli, path, shown);
     if (code == CLI_DONE && !json_object_get(*shown, "conflict"))
         return cli_fail(CLI_CONFLICT, "`gossamer namespaces list` shows the strong namespaces",
                         "there is no strong namespace named %s", cli->arguments[0]);

@@ -74,7 +74,7 @@ static int watch_path(const struct watch *watch, char path[CLI_URL_MAX])
 
 int cli_watch(struct cli *cli)
 {
-    struct watch watch = {.cli = cli};
+    struct watch watch = {.cli = cli, .line.max = CLI_BODY_MAX};
     char path[CLI_URL_MAX];
     struct cli_request request = {.method = "GET",
                                   .path = path,
@@ -85,7 +85,6 @@ int cli_watch(struct cli *cli)
     bool is_told = false;
     int code;
 
-    buffer_init(&watch.line, CLI_BODY_MAX);
     do {
         struct cli_reply reply;
 

@@ -103,6 +103,8 @@ int cli_file_delete_step(struct file_client *client, void *folder, const json_t 
 /* cli_file_parent opens the directory that contains `path` below `root`, without following symbolic
  * links. It returns -1 and sets errno on failure, and if the path is not relative. */
 int cli_file_parent(int root, const char *path, bool creates);
+/* cli_file_open opens a file below `root` for reading in the same way. */
+int cli_file_open(int root, const char *path);
 /* cli_file_save downloads to a temporary file in `directory` and renames it to `base`. */
 int cli_file_save(struct file_client *client, const struct file_name *name, int directory,
                   const char *base, json_t **file);

@@ -39,6 +39,19 @@ int cli_file_parent(int root, const char *path, bool creates)
     return directory;
 }
 
+int cli_file_open(int root, const char *path)
+{
+    int parent = cli_file_parent(root, path, false), fd, error;
+
+    if (parent < 0)
+        return -1;
+    fd = openat(parent, cli_file_base(path), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    error = errno;
+    close(parent);
+    errno = error;
+    return fd;
+}
+
 /* --- downloads */
 
 /* The download in progress, for the signal handler. */

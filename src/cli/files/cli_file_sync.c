@@ -62,8 +62,7 @@ static int sync_note(const struct sync *sync, json_t *list, const char *path, in
     (void)json_array_append_new(list, sync_json_path(path));
     if (!sync->client.cli->is_json) {
         printf("%s ", verb);
-        cli_plain(stdout, slice_text(path), false);
-        putchar('\n');
+        cli_plain_line(stdout, "", slice_text(path));
         (void)fflush(stdout);
     }
     funlockfile(stdout);
@@ -153,19 +152,6 @@ static bool sync_is_same(struct file_client *client, const struct sync *sync, in
     return cli_file_md5(fd, 0, (uint64_t)size, &md5) && strcmp(MD5End(&md5, local), etag) == 0;
 }
 
-static int sync_open(const struct sync *sync, const char *path)
-{
-    int parent = cli_file_parent(sync->root, path, false), fd, error;
-
-    if (parent < 0)
-        return -1;
-    fd = openat(parent, cli_file_base(path), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    error = errno;
-    close(parent);
-    errno = error;
-    return fd;
-}
-
 /* Returns whether the path, or a directory in it, is a symbolic link or a special file locally. */
 static bool sync_is_special(const struct sync *sync, const char *path)
 {
@@ -187,7 +173,7 @@ static int sync_upload(struct file_client *client, void *context, const json_t *
     struct file_name name = sync->folder;
     const char *invalid =
         sync_is_special(sync, path) ? NOT_REGULAR : cli_file_name_append(&name, path);
-    int fd = invalid ? -1 : sync_open(sync, path), code = CLI_DONE;
+    int fd = invalid ? -1 : cli_file_open(sync->root, path), code = CLI_DONE;
     json_t *file = NULL;
 
     if (fd < 0)
@@ -248,7 +234,7 @@ static int sync_download(struct file_client *client, void *context, const json_t
         return sync_skip(sync, path, "the path has an empty, \".\" or \"..\" segment");
     if (sync_is_special(sync, path))
         return sync_skip(sync, path, NOT_REGULAR);
-    fd = json_object_get(sync->local, path) ? sync_open(sync, path) : -1;
+    fd = json_object_get(sync->local, path) ? cli_file_open(sync->root, path) : -1;
     is_same = fd >= 0 && sync_is_same(client, sync, fd, listed);
     if (fd >= 0)
         close(fd);

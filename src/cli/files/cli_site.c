@@ -192,7 +192,7 @@ static int rollback_find(struct site *site, const char *named, struct site_marke
     if (code == CLI_DONE && !marker->json)
         code = cli_fail(CLI_NOT_FOUND, ROLLBACK_HINT, "%s has no earlier deployment%s", site->host,
                         id[0] ? " any more; it has been deleted" : " on record");
-    if (code == CLI_DONE && strcmp(cli_file_text(marker->json, "state"), SITE_UPLOADING) == 0)
+    if (code == CLI_DONE && cli_has_text(marker->json, "state", SITE_UPLOADING))
         code = cli_fail(CLI_CONFLICT, ROLLBACK_HINT, "the deployment %s is incomplete", id);
     json_decref(live.json);
     return code;
@@ -251,7 +251,7 @@ static int list_sites(const struct cli *cli)
 
     json_array_foreach(json_object_get(json, "routes"), at, route)
     {
-        if (strcmp(cli_file_text(route, "service"), SITE_SERVICE) == 0)
+        if (cli_has_text(route, "service", SITE_SERVICE))
             (void)json_array_append_new(rows, json_pack("{s:s, s:O?}", "host",
                                                         cli_file_text(route, "host"), "deployment",
                                                         json_object_get(route, "deployment")));
@@ -276,7 +276,7 @@ static int list_describe(struct site *site, json_t *row)
 {
     const char *id = cli_file_text(row, "id"), *state = NULL;
     size_t missing = 0;
-    int code = strcmp(cli_file_text(row, "state"), SITE_UPLOADING) == 0
+    int code = cli_has_text(row, "state", SITE_UPLOADING)
                    ? CLI_DONE
                    : cli_site_inventory_check(site, id, &missing);
 

@@ -56,8 +56,7 @@ int cli_site_marker_write(struct site *site, struct site_marker *marker, const c
                                   .type = "application/json",
                                   .if_match = marker->etag[0] ? marker->etag : NULL,
                                   .is_new = !marker->etag[0]};
-    bool was_complete =
-        marker->etag[0] && strcmp(cli_file_text(marker->json, "state"), SITE_UPLOADING) != 0;
+    bool was_complete = marker->etag[0] && !cli_has_text(marker->json, "state", SITE_UPLOADING);
     struct cli_reply reply;
     char *body = NULL;
     uint32_t nonce;
@@ -206,9 +205,8 @@ int cli_site_prune(struct site *site, bool is_all)
     for (size_t i = 0; code == CLI_DONE && i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         const char *id = cli_file_text(row, "id");
-        bool is_old = strcmp(cli_file_text(row, "state"), SITE_READY) == 0
-                          ? ++complete > KEPT_MAX
-                          : store_is_abandoned(row);
+        bool is_old = cli_has_text(row, "state", SITE_READY) ? ++complete > KEPT_MAX
+                                                             : store_is_abandoned(row);
 
         if (is_all || (is_old && strcmp(id, cli_site_live(site)) != 0 && strcmp(id, previous) != 0))
             code = cli_site_discard(site, id, is_all ? NULL : cli_file_text(row, "etag"));

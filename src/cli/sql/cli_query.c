@@ -258,8 +258,8 @@ static int query_finish(const struct query_stream *stream)
             strstr(json_string_value(warning), stream->query->ignored))
             continue;
         cli_paint(stderr, "yellow", "warning: ");
-        cli_plain(stderr, slice_of(json_string_value(warning), json_string_length(warning)), false);
-        fputc('\n', stderr);
+        cli_plain_line(stderr, "",
+                       slice_of(json_string_value(warning), json_string_length(warning)));
     }
     return code;
 }

@@ -16,6 +16,8 @@
  * prints any error except request->expected. */
 int cli_ask_patiently(const struct cli *cli, const struct cli_request *request,
                       struct cli_reply *reply);
+/* cli_get_patiently does that for a GET, accepts a 404, and parses the body whatever the status. */
+int cli_get_patiently(const struct cli *cli, const char *path, json_t **json);
 /* cli_ask_with_retries does the same, but reports no error response. It also repeats the request
  * after up to `conflicts` responses with the status 409. */
 int cli_ask_with_retries(const struct cli *cli, const struct cli_request *request,

@@ -168,8 +168,7 @@ bool cli_flow_resume(struct backup_flow *flow, const struct cli_exchange *exchan
 void cli_file_report(const char *label, const struct row *row)
 {
     fprintf(stderr, "%s: %.*s/", label, (int)row->ns.size, (const char *)row->ns.data);
-    cli_plain(stderr, row->name, false);
-    fputc('\n', stderr);
+    cli_plain_line(stderr, "", row->name);
 }
 
 static const char *flow_subject(const struct backup_flow *flow, char name[CLI_URL_MAX])

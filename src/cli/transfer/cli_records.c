@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "jsonscan.h"
+#include "text.h"
 
 #define PACKAGE "Package: "
 #define CHUNK_SIZE (256u << 10) /* bytes; what is longer has a chunk of its own */
@@ -42,9 +43,8 @@ struct slice cli_records_keep(struct cli_records *records, struct slice text)
 struct slice cli_records_keep_base64(struct cli_records *records, struct slice text)
 {
     struct slice kept = SLICE_NONE;
-    struct buffer bytes;
+    struct buffer bytes = {.max = text.size + 1};
 
-    buffer_init(&bytes, text.size + 1);
     if (cli_base64_read(text, &bytes))
         kept = cli_records_keep(records, slice_of(bytes.data, bytes.size));
     buffer_close(&bytes);
@@ -139,7 +139,7 @@ bool cli_key_is_text(struct slice key)
 
 static bool records_print_field(const char *name, struct slice bytes, bool is_text)
 {
-    struct buffer quoted;
+    struct buffer quoted = {.max = bytes.size * 6 + 2};
     bool is_good;
 
     printf(is_text ? "\"%s\":" : "\"%s_b64\":\"", name);
@@ -148,7 +148,6 @@ static bool records_print_field(const char *name, struct slice bytes, bool is_te
         putchar('"');
         return true;
     }
-    buffer_init(&quoted, bytes.size * 6 + 2);
     is_good = jsonscan_quote(&quoted, bytes);
     if (is_good)
         (void)fwrite(quoted.data, 1, quoted.size, stdout);
@@ -172,17 +171,6 @@ bool cli_record_print(const struct cli_record *record)
 
 /* --- lines and stanzas */
 
-static struct slice records_line(struct slice *rest)
-{
-    const uint8_t *end = memchr(rest->data, '\n', rest->size);
-    size_t size = end ? (size_t)(end - rest->data) : rest->size;
-    struct slice line = slice_of(rest->data, size);
-
-    rest->data += size + (end != NULL);
-    rest->size -= size + (end != NULL);
-    return line;
-}
-
 static struct slice records_trim(struct slice text)
 {
     while (text.size > 0 && (text.data[text.size - 1] == ' ' || text.data[text.size - 1] == '\t'))
@@ -204,7 +192,7 @@ static bool records_stanza(struct slice *rest, struct cli_record *record)
 
     record->key = SLICE_NONE;
     while (rest->size) {
-        struct slice line = records_line(rest);
+        struct slice line = text_split(rest, '\n');
 
         if (records_trim(line).size == 0)
             break;
@@ -218,7 +206,7 @@ static bool records_stanza(struct slice *rest, struct cli_record *record)
 
 static bool records_pair(struct slice *rest, struct cli_record *record)
 {
-    struct slice line = records_line(rest);
+    struct slice line = text_split(rest, '\n');
     const uint8_t *tab = line.size ? memchr(line.data, '\t', line.size) : NULL;
 
     record->key = tab ? slice_of(line.data, (size_t)(tab - line.data)) : line;

@@ -301,8 +301,7 @@ static void restore_report_kept(const struct restore *restore)
         const json_t *key = json_array_get(restore->kept_keys, i);
 
         fprintf(stderr, "left alone: %s/", CLI_TEXT(key, "namespace"));
-        cli_plain(stderr, slice_text(cli_text(key, "key", text[1])), false);
-        fputc('\n', stderr);
+        cli_plain_line(stderr, "", slice_text(cli_text(key, "key", text[1])));
     }
     if (!restore->cli->is_json && count > KEPT_SHOWN)
         fputs("left alone: more keys; `-o json` lists all\n", stderr);

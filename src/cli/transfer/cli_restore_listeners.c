@@ -72,23 +72,6 @@ static const char *listeners_consul_source(const struct cli_archived *archived, 
                                                                                      : "default";
 }
 
-static int listeners_is_strong(const struct cli *cli, const char *ns, bool *is_strong)
-{
-    char path[CLI_URL_MAX];
-    struct cli_reply reply = {0};
-    int code = cli_space_path(ns, path);
-    json_t *settings;
-
-    if (code == CLI_DONE)
-        code = cli_ask_patiently(
-            cli, &(struct cli_request){.method = "GET", .path = path, .expected = 404}, &reply);
-    settings = cli_reply_parse(&reply);
-    *is_strong = cli_has_text(settings, "conflict", "strong");
-    json_decref(settings);
-    cli_reply_close(&reply);
-    return code;
-}
-
 /* Decides whether Consul's keys are copied. An older peer does not report its listeners. */
 static int listeners_plan(struct cli_listeners *listeners, const struct cli_archived *archived,
                           const json_t *current)
@@ -96,6 +79,8 @@ static int listeners_plan(struct cli_listeners *listeners, const struct cli_arch
     const char *to = current ? cli_string(current, "consul") : CONSUL_KV_NS;
     const char *from = to ? listeners_consul_source(archived, to) : NULL;
     bool is_same = from && strcmp(from, to) == 0, is_strong;
+    char path[CLI_URL_MAX];
+    json_t *settings = NULL;
     int code;
 
     if (current && to && !from && listeners_restores(archived, "default") &&
@@ -108,7 +93,11 @@ static int listeners_plan(struct cli_listeners *listeners, const struct cli_arch
     if (!listeners_restores(archived, from) ||
         (is_same && (listeners_was_strong(archived, from) || strcmp(to, "default") == 0)))
         return CLI_DONE;
-    code = listeners_is_strong(listeners->cli, to, &is_strong);
+    code = cli_space_path(to, path);
+    if (code == CLI_DONE)
+        code = cli_get_patiently(listeners->cli, path, &settings);
+    is_strong = cli_has_text(settings, "conflict", "strong");
+    json_decref(settings);
     if (code == CLI_DONE && is_strong && (is_same || !json_object_get(archived->namespaces, to))) {
         snprintf(listeners->from, sizeof(listeners->from), "%s", from);
         snprintf(listeners->to, sizeof(listeners->to), "%s", to);
