@@ -12,6 +12,10 @@ bool text_is_utf8(struct slice text);
 /* text_distance returns the Levenshtein distance. It returns `max` + 1 if that exceeds `max`, or if
  * a word has more than 24 bytes. */
 unsigned text_distance(struct slice a, struct slice b, unsigned max);
+#define TEXT_SLIPS_MAX 64u /* bytes of a word worth comparing */
+/* text_slips also counts a swap of neighbours as one edit (Damerau 1964, in its restricted form).
+ * It returns TEXT_SLIPS_MAX if a word has more bytes than that. */
+unsigned text_slips(const char *a, const char *b);
 
 /* --- ASCII */
 

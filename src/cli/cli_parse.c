@@ -10,29 +10,7 @@
 
 unsigned cli_distance(const char *a, const char *b)
 {
-    size_t a_size = strlen(a), b_size = strlen(b);
-    unsigned rows[3][WORD_MAX + 1]; /* of this letter of `a`, of the two before */
-
-    if (a_size > WORD_MAX || b_size > WORD_MAX)
-        return WORD_MAX;
-    for (size_t j = 0; j <= b_size; j++)
-        rows[0][j] = (unsigned)j;
-    for (size_t i = 1; i <= a_size; i++) {
-        unsigned *row = rows[i % 3], *last = rows[(i + 2) % 3], *older = rows[(i + 1) % 3];
-
-        row[0] = (unsigned)i;
-        for (size_t j = 1; j <= b_size; j++) {
-            unsigned step = (last[j] < row[j - 1] ? last[j] : row[j - 1]) + 1;
-
-            row[j] = last[j - 1] + (a[i - 1] != b[j - 1]);
-            if (step < row[j])
-                row[j] = step;
-            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1] &&
-                older[j - 2] + 1 < row[j])
-                row[j] = older[j - 2] + 1;
-        }
-    }
-    return rows[a_size % 3][b_size];
+    return strlen(a) > WORD_MAX || strlen(b) > WORD_MAX ? WORD_MAX : text_slips(a, b);
 }
 
 /* cli_near returns the candidate closest to `word`, NULL if none is near. `at` yields them. */

@@ -144,17 +144,12 @@ static int upload_step(struct file_client *client, void *context, const json_t *
 {
     struct upload_batch *upload = context;
     const char *path = json_string_value(item);
-    int parent = cli_file_parent(upload->root, path, false);
-    int fd = parent < 0 ? -1
-                        : openat(parent, cli_file_base(path),
-                                 O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    int fd = cli_file_open(upload->root, path);
     int code = fd < 0 ? cli_fail(CLI_FAILURE, NULL, "cannot read %s: %s", path, strerror(errno))
                       : upload_open_file(client, upload, path, fd);
 
     if (fd >= 0)
         close(fd);
-    if (parent >= 0)
-        close(parent);
     return code;
 }
 

@@ -4,8 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SUGGEST_SIZE_MAX 64u /* bytes of a word worth comparing */
-#define CARET_MAX 60u        /* columns underlined at most */
+#include "text.h"
+
+#define CARET_MAX 60u /* columns underlined at most */
 
 bool host_problems_init(struct host_problems *problems)
 {
@@ -106,45 +107,15 @@ const char *host_problems_text(struct host_problems *problems)
     return problems->text;
 }
 
-static unsigned host_min(unsigned a, unsigned b)
-{
-    return a < b ? a : b;
-}
-
-/* Insertions, deletions, replacements and swaps of neighbours that turn one word into the other
- * (Damerau 1964, in its restricted form). */
-static unsigned host_distance(const char *a, const char *b)
-{
-    size_t a_size = strlen(a), b_size = strlen(b);
-    unsigned rows[3][SUGGEST_SIZE_MAX + 1];
-
-    if (a_size > SUGGEST_SIZE_MAX || b_size > SUGGEST_SIZE_MAX)
-        return SUGGEST_SIZE_MAX;
-    for (unsigned j = 0; j <= b_size; j++)
-        rows[0][j] = j;
-    for (unsigned i = 1; i <= a_size; i++) {
-        unsigned *row = rows[i % 3], *above = rows[(i - 1) % 3], *second = rows[(i + 1) % 3];
-
-        row[0] = i;
-        for (unsigned j = 1; j <= b_size; j++) {
-            row[j] =
-                host_min(host_min(above[j], row[j - 1]) + 1, above[j - 1] + (a[i - 1] != b[j - 1]));
-            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
-                row[j] = host_min(row[j], second[j - 2] + 1);
-        }
-    }
-    return rows[a_size % 3][b_size];
-}
-
 const char *host_suggest(const char *word, host_suggest_next *next, void *context)
 {
     const char *best = NULL, *name;
     unsigned least = (unsigned)(strlen(word) + 5) / 3; /* one slip in three letters */
 
-    if (strlen(word) > SUGGEST_SIZE_MAX)
+    if (strlen(word) > TEXT_SLIPS_MAX)
         return NULL;
     while ((name = next(context))) {
-        unsigned distance = host_distance(word, name);
+        unsigned distance = text_slips(word, name);
 
         if (distance < least || (distance == least && !best)) {
             least = distance;

@@ -215,23 +215,16 @@ static int host_bind_fail(struct host_sockets *sockets, struct host_log *log, co
     return HOST_EXIT_BIND;
 }
 
-static int host_bind_one(const struct address *address, int type, bool is_shared,
-                         struct address *bound)
-{
-    return is_shared ? host_socket_open_shared(address, type, bound)
-                     : host_socket_open(address, type, bound);
-}
-
 /* One port for both: TCP first, then UDP at the same. */
 static bool host_bind_pair(struct address *address, bool is_shared, int *tcp, int *udp)
 {
     for (int i = 0; i < PORT_TRIES; i++) {
         struct address bound, same;
 
-        *tcp = host_bind_one(address, SOCK_STREAM, is_shared, &bound);
+        *tcp = host_socket_open_as(address, SOCK_STREAM, is_shared, &bound);
         if (*tcp < 0)
             return false;
-        *udp = host_bind_one(&bound, SOCK_DGRAM, is_shared, &same);
+        *udp = host_socket_open_as(&bound, SOCK_DGRAM, is_shared, &same);
         if (*udp >= 0) {
             *address = bound;
             return true;
@@ -282,7 +275,7 @@ static int host_bind_proxy(struct host_sockets *sockets, const struct host_confi
     for (unsigned i = 0; i < listen->count; i++) {
         const struct address address = host_bind_endpoint(listen, i).address;
         unsigned at = sockets->proxy_count;
-        int fd = host_bind_one(&address, SOCK_STREAM, is_shared, &sockets->proxy[at]);
+        int fd = host_socket_open_as(&address, SOCK_STREAM, is_shared, &sockets->proxy[at]);
 
         if (fd < 0)
             return host_bind_fail(sockets, log, host_setting(id)->key, listen->items[i]);
@@ -341,9 +334,9 @@ static int host_bind_clients(struct host_sockets *sockets, const struct host_con
 
         errno = EMFILE;
         if (i < HOST_BIND_MAX)
-            fd = is_unix
-                     ? host_socket_open_path(endpoint.path)
-                     : host_bind_one(&endpoint.address, SOCK_STREAM, is_shared, &endpoint.address);
+            fd = is_unix ? host_socket_open_path(endpoint.path)
+                         : host_socket_open_as(&endpoint.address, SOCK_STREAM, is_shared,
+                                               &endpoint.address);
         if (fd < 0 && is_unix && errno == EADDRINUSE && is_shared)
             continue; /* a path is one peer's: it was there first */
         if (fd < 0)

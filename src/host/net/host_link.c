@@ -45,14 +45,9 @@ struct host_link {
     struct list in_links, in_dirty, in_failed;
 };
 
-struct host_listener {
-    ev_io io;
-    struct host_links *links;
-};
-
 struct host_links {
     struct host *host;
-    struct host_listener listeners[HOST_LISTENERS_MAX];
+    ev_io listeners[HOST_LISTENERS_MAX];
     unsigned listener_count;
     struct map by_id;
     struct list all, dirty, failed;
@@ -280,7 +275,7 @@ static void host_link_pause(struct host_links *links)
         return;
     links->accept_at = links->host->now + PAUSE_US;
     for (unsigned i = 0; i < links->listener_count; i++)
-        ev_io_stop(links->host->loop, &links->listeners[i].io);
+        ev_io_stop(links->host->loop, &links->listeners[i]);
 }
 
 static void host_link_resume(struct host_links *links)
@@ -289,7 +284,7 @@ static void host_link_resume(struct host_links *links)
         return;
     links->accept_at = 0;
     for (unsigned i = 0; i < links->listener_count; i++)
-        ev_io_start(links->host->loop, &links->listeners[i].io);
+        ev_io_start(links->host->loop, &links->listeners[i]);
 }
 
 static void host_link_on_accept(struct ev_loop *loop, ev_io *watcher, int events)
@@ -449,7 +444,7 @@ struct host_links *host_links_open(struct host *host, const int *sockets, unsign
     list_init(&links->failed);
     links->listener_count = count;
     for (unsigned i = 0; i < count; i++) {
-        ev_io *io = &links->listeners[i].io;
+        ev_io *io = &links->listeners[i];
 
         ev_io_init(io, host_link_on_accept, sockets[i], EV_READ);
         ev_set_priority(io, HOST_PRIORITY_LINK);
@@ -466,8 +461,8 @@ void host_links_close(struct host_links *links)
     list_for_each_safe (&links->all, at)
         host_link_free(list_entry(at, struct host_link, in_links));
     for (unsigned i = 0; i < links->listener_count; i++) {
-        ev_io_stop(links->host->loop, &links->listeners[i].io);
-        close(links->listeners[i].io.fd);
+        ev_io_stop(links->host->loop, &links->listeners[i]);
+        close(links->listeners[i].fd);
     }
     map_close(&links->by_id);
     free(links);

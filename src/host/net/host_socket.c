@@ -90,8 +90,8 @@ static int host_socket_bind(const struct address *address, int type, bool is_sha
     return -1;
 }
 
-static int host_socket_open_as(const struct address *address, int type, bool is_shared,
-                               struct address *bound)
+int host_socket_open_as(const struct address *address, int type, bool is_shared,
+                        struct address *bound)
 {
     struct sockaddr_storage name = {0};
     socklen_t size = sizeof name;
@@ -118,11 +118,6 @@ static int host_socket_open_as(const struct address *address, int type, bool is_
 int host_socket_open(const struct address *address, int type, struct address *bound)
 {
     return host_socket_open_as(address, type, false, bound);
-}
-
-int host_socket_open_shared(const struct address *address, int type, struct address *bound)
-{
-    return host_socket_open_as(address, type, true, bound);
 }
 
 static int host_socket_connects(const struct sockaddr_un *address)

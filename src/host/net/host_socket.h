@@ -18,9 +18,10 @@ socklen_t host_socket_to(const struct address *address, int family, struct socka
  * socket for every address takes IPv4 as well; where the host has no IPv6 it becomes IPv4. Returns
  * the descriptor, and what it is bound to in *bound; -1 with errno. */
 int host_socket_open(const struct address *address, int type, struct address *bound);
-/* host_socket_open_shared does it at a port where other processes of the same user may do so as
- * well; the kernel spreads connections and datagrams over them. */
-int host_socket_open_shared(const struct address *address, int type, struct address *bound);
+/* host_socket_open_as does the same. If `is_shared`, other processes of the same user may bind the
+ * port as well; the kernel spreads connections and datagrams over them. */
+int host_socket_open_as(const struct address *address, int type, bool is_shared,
+                        struct address *bound);
 /* host_socket_open_path listens at a Unix socket of mode 0660; a stale one is replaced. -1 with
  * errno; EADDRINUSE when somebody listens there. */
 int host_socket_open_path(const char *path);
