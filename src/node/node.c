@@ -6,14 +6,12 @@
  * that equal events make equal effects. */
 #include "node_room.h"
 #include "quota/node_quota.h"
-#include "watch/node_watch.h"
+#include "events/node_watch.h"
 #include "repair/node_repair.h"
-#include "keys/node_keys.h"
-#include "bulk/node_bulk.h"
-#include "rollback/node_rollback.h"
-#include "admin/node_admin.h"
-#include "service/node_service.h"
-#include "sql/node_sql.h"
+#include "restore/node_rollback.h"
+#include "services/node_service.h"
+#include "query/node_sql.h"
+#include "nslock/node_nslock.h"
 
 #define SPIN_RUNS 1000u             /* a timer that stays due for so many runs is stuck */
 #define SPIN_PAUSE_US INSTANT_MS(1) /* the timers then run at most this often */

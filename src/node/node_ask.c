@@ -5,18 +5,15 @@
  *   begin    starts a task, because other peers or the disk take part; the node must be open
  *   serve    replies by itself, or chooses between the two other ways */
 #include "node_room.h"
-#include "watch/node_watch.h"
-#include "channel/node_channel.h"
-#include "keys/node_keys.h"
-#include "move/node_move.h"
-#include "request/node_request.h"
-#include "bulk/node_bulk.h"
-#include "rollback/node_rollback.h"
-#include "admin/node_admin.h"
-#include "service/node_service.h"
-#include "sql/node_sql.h"
-#include "strong/node_strong.h"
+#include "events/node_watch.h"
+#include "events/node_channel.h"
+#include "rebalance/node_move.h"
+#include "restore/node_rollback.h"
+#include "services/node_service.h"
+#include "query/node_sql.h"
 #include "txn.h"
+#include "metadata/node_metadata.h"
+#include "txn/node_txn.h"
 
 typedef void ask_begin(struct node *node, struct node_task *task);
 

@@ -11,14 +11,9 @@
  */
 #include "node_room.h"
 #include "quota/node_quota.h"
-#include "hint/node_hint.h"
-#include "history/node_history.h"
-#include "gc/node_gc.h"
-#include "repair/node_repair.h"
-#include "move/node_move.h"
-#include "keys/node_keys.h"
-#include "sql/node_sql.h"
-#include "service/node_service.h"
+#include "rebalance/node_move.h"
+#include "query/node_sql.h"
+#include "services/node_service.h"
 
 struct node_boot {
     struct node_walk walk;
@@ -104,22 +99,6 @@ void node_opened(struct node *node, const struct event *event)
         swim_renew(node->swim, node->now); /* the record names the actor of this opening */
     node_call_hooks(reopened, node);
     boot_rows(node, false);
-}
-
-void node_founding_adopt(struct node *node, const struct founding_record *record)
-{
-    node->founding = *record;
-    node->is_founded = true;
-    if (!node_rooms_found(node))
-        ensure_unreachable(); /* sizes are bounded by the record's own checks */
-    swim_seed(node->swim, record->hash_seed);
-    node_persist_soon(node);
-    node_persist(node); /* before any row: a start without it would not count those it finds */
-    node->is_place_due = true; /* once we know what the others know of us */
-    node_wake(node, SUBSYSTEM_LOOP, node->now + INSTANT_S(1));
-    if (node->state.join->is_uncounted || node->phase == NODE_SCANNING)
-        node_recount_all(node); /* our own record was damaged: rows were here before it */
-    node->state.join->is_uncounted = false;
 }
 
 /* A damaged row is skipped, because other peers will send its content again. */

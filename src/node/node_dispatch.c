@@ -2,15 +2,13 @@
  * quorum or for its timer; core then calls the handler in the table at the end of this file. So no
  * folder needs to know the tasks of the folders above it. */
 #include "node_room.h"
-#include "bulk/node_bulk.h"
 #include "gc/node_gc.h"
 #include "hint/node_hint.h"
 #include "history/node_history.h"
-#include "keys/node_keys.h"
-#include "move/node_move.h"
-#include "repair/node_repair.h"
-#include "request/node_request.h"
-#include "strong/node_strong.h"
+#include "rebalance/node_move.h"
+#include "paxos/node_strong.h"
+#include "metadata/node_metadata.h"
+#include "restore/node_restore.h"
 
 /* --- operations, of a client or of another peer */
 

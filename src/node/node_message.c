@@ -1,19 +1,14 @@
 /* node_message.c: which room hears which message. One line per kind; the work is elsewhere. */
 #include "node_room.h"
 #include "quota/node_quota.h"
-#include "watch/node_watch.h"
-#include "channel/node_channel.h"
-#include "hint/node_hint.h"
-#include "history/node_history.h"
+#include "events/node_watch.h"
+#include "events/node_channel.h"
 #include "gc/node_gc.h"
-#include "move/node_move.h"
-#include "keys/node_keys.h"
-#include "request/node_request.h"
-#include "bulk/node_bulk.h"
-#include "admin/node_admin.h"
-#include "sql/node_sql.h"
-#include "strong/node_strong.h"
-#include "service/node_service.h"
+#include "rebalance/node_move.h"
+#include "query/node_sql.h"
+#include "paxos/node_strong.h"
+#include "services/node_service.h"
+#include "nslock/node_nslock.h"
 
 /* Who gives its rows away, who is given up, whose share changes, how far all that is, who has
  * nothing astray, who wants to hear of changes, and what is only passed on. */
@@ -106,7 +101,7 @@ static bool message_came(struct node *node, uint64_t peer, const struct frame *f
     if (message->kind == MESSAGE_AE_DIFF) /* a new replica gets the floor with its rows */
         node_history_raise(node, message->ae_diff.floor);
     if (message->kind == MESSAGE_SCANNED)
-        node_restore_epoch(node, frame->request, &message->scanned);
+        node_scan_note_epoch(node, frame->request, &message->scanned);
     return true;
 }
 

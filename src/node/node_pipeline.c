@@ -5,7 +5,6 @@
 #include "edit.h"
 #include "node_room.h"
 #include "quota/node_quota.h"
-#include "request/node_request.h"
 #include "txn.h"
 #include "txn/node_txn.h"
 

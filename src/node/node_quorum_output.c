@@ -2,9 +2,7 @@
  * everything else is deferred. */
 #include "node_room.h"
 #include "hint/node_hint.h"
-#include "request/node_request.h"
-#include "bulk/node_bulk.h"
-#include "strong/node_strong.h"
+#include "paxos/node_strong.h"
 
 static void quorum_output(struct node *node, const void *deferred)
 {

@@ -11,7 +11,7 @@
  * Whatever else relies on a rising HLC starts anew here. */
 #include "node_room.h"
 #include "gc/node_gc.h"
-#include "watch/node_watch.h"
+#include "events/node_watch.h"
 
 void node_rewind(struct node *node)
 {

@@ -2,11 +2,9 @@
 #include <stdlib.h>
 
 #include "node_room.h"
-#include "move/node_move.h"
-#include "keys/node_keys.h"
-#include "request/node_request.h"
-#include "sql/node_sql.h"
-#include "strong/node_strong.h"
+#include "rebalance/node_move.h"
+#include "query/node_sql.h"
+#include "paxos/node_strong.h"
 #include "redis.h"
 
 #define SUBSYSTEM(id, name) extern const struct node_subsystem node_##name##_subsystem;
@@ -98,40 +96,6 @@ static bool rooms_protocol(struct node *node)
     node->quorum = quorum_new(&quorum);
     node->balance = balance_new(&balance);
     return node->seal && node->swim && node->kad && node->quorum && node->balance;
-}
-
-/* The rooms that need the founding record: placement and comparison. False: no memory. */
-bool node_rooms_found(struct node *node)
-{
-    struct place_config place = node_place_config(node);
-    struct sync_config sync = {.rounds_max = 4,
-                               .serves_max = 8,
-                               .round_timeout_us = INSTANT_S(10),
-                               .emit = node_sync_emit,
-                               .is_shared = node_sync_shares,
-                               .is_offered = node_handoff_offers,
-                               .context = node};
-
-    memcpy(sync.seed, node->founding.hash_seed, HASH_SEED_SIZE);
-    place.cell = (struct place_cell){0}; /* it is another cluster, or we shall hear */
-    place_delete(node->place);
-    place_spaces_delete(node->spaces);
-    sync_delete(node->sync);
-    node->place = place_new(&place);
-    node->spaces = place_spaces_new(node->founding.hash_seed);
-    if (!node->place)
-        return false;
-    sync.partitions = place_partition_max(node->place);
-    node->sync = sync_new(&sync);
-    if (!node->spaces || !node->sync)
-        return false;
-    node_each_hook (node, founded, it)
-        if (!(*it)->founded(node))
-            return false;
-    sync_use(node->sync, place_partition_count(node->place));
-    node->classes = 0;
-    node_cell_follow(node);
-    return true;
 }
 
 static bool rooms_config_is_sound(const struct node_config *config)

@@ -9,16 +9,7 @@
 void node_picture_ask(struct node *node, const struct op *op, struct message_mesh *ask);
 void node_picture_show(struct node *node, const struct node_task *task, struct result *result);
 
-/* node_census.c */
-const struct result_cell *node_census_cells(struct node *node, const struct node_task *task,
-                                            uint32_t *count);
-bool node_census_ask(struct node *node, struct node_task *task, uint64_t to, unsigned span,
-                     const struct message *question);
-void node_census_tell(struct node *node, struct node_task *task, uint32_t missing);
-
 /* node_cluster.c */
-/* Adds the state of this cell to a result. */
-void node_query_cluster(struct node *node, struct result *result);
 /* How far apart copies were when they were last compared, over the live peers: partitions that
  * differed, and seconds since the comparison that is longest ago. */
 void node_view_convergence(const struct node *node, uint32_t *differing, uint32_t *age_s);
@@ -26,9 +17,6 @@ void node_query_member(struct node *node, const struct swim_view *view,
                        struct result_member *member);
 
 /* node_copies.c */
-/* Adds how many keys of this cell have all their copies, as the others told last, and asks them
- * again. */
-void node_copies_show(struct node *node, struct result_copies *shown);
 /* node_copies_follow brings up to date how many copies are there; node_copies_message: a peer asks
  * what we speak for, or tells what it does. */
 void node_copies_follow(struct node *node);
@@ -51,11 +39,6 @@ struct slice node_listeners_total(struct node *node, const struct node_task *tas
 /* node_mesh.c */
 #define MESH_FACTS_MAX 262144u /* bytes of a report */
 
-/* node_keys_ask.c */
-extern const struct broadcast_kind node_keys_broadcast;
-/* Starts a keyring command for the subtrees of cells from bit `from` on. */
-void node_keys_start(struct node *node, struct node_task *task, uint8_t from);
-
 /* node_picture.c */
 /* Bytes of each row in a picture of the mesh, of a key at least so many (node_picture.c). */
 #define PICTURE_MEMBER 21u
@@ -68,21 +51,6 @@ void node_keys_start(struct node *node, struct node_task *task, uint8_t from);
 /* node_picture_tell says what this peer sees and does. */
 struct slice node_picture_tell(struct node *node, const struct message_mesh *ask);
 
-/* node_settings.c, node_settings_show.c; each is explained where it is defined */
-#define SPACE_DEFAULT "_default"
-bool node_space_is_there(const struct space_record *record);
-struct space_settings node_space_own(const struct space_record *record);
-void node_space_describe(struct node *node, struct slice name, struct result_space *shown);
-enum status node_space_check(struct node *node, const struct op *op);
-bool node_space_sets_history(const struct op *op);
-bool node_space_changes_policy(const struct node *node, const struct op *op);
-void node_space_end_snapshots(struct node *node, struct slice ns);
-enum status node_space_publish(struct node *node, const struct op *op,
-                               const struct space_settings *settings);
-bool node_space_moves_keys(const struct node *node, const struct op *op);
-enum status node_space_store(struct node *node, const struct op *request, bool is_empty);
-bool node_space_needs_listing(struct node *node, const struct op *op);
-
 /* node_spaces.c */
 /* node_spaces_tell says what this peer holds, node_spaces_show what all do. */
 struct slice node_spaces_tell(struct node *node, bool with_ttls);
@@ -94,19 +62,6 @@ struct slice node_spaces_total(struct node *node, const struct node_task *task);
 uint64_t node_spaces_once(const struct node *node, uint64_t sum, uint32_t replicas);
 /* node_spaces_replicas returns how many replicas the keys of a namespace have. */
 uint32_t node_spaces_replicas(struct node *node, struct slice ns);
-
-/* node_factor.c */
-struct node_factor_plan {
-    struct space_settings settings; /* to be stored: `replicas` names the class */
-    struct place_resize resize;     /* to be started; all zero: nothing */
-};
-/* Plans an OP_SPACE_PUT. MISMATCH: it would affect other namespaces. UNSUPPORTED: no class is
- * left for the namespace. Otherwise the result is that of node_resize_check. */
-enum status node_factor_plan(struct node *node, const struct op *op, bool is_empty,
-                             struct node_factor_plan *plan);
-/* Names the other namespaces whose replicas change with those of `ns`. If they include all that do
- * not set `replicas`, the first name is _default, and only those that this peer knows of follow. */
-void node_factor_others(struct node *node, const struct op *op, struct result *result);
 
 /* node_view.c */
 uint64_t node_own_incarnation(const struct node *node);

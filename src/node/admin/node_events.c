@@ -77,7 +77,8 @@ static uint32_t events_fold(struct node_events *events, enum trace_code code)
     return folded;
 }
 
-void node_events_add(struct node *node, const struct result_event *event)
+/* Records an event, and sends it to the clients that watch events. */
+static void node_events_add(struct node *node, const struct result_event *event)
 {
     static const struct op op = {.kind = OP_EVENTS};
     static const struct node_outcome outcome = {.status = STATUS_OK};

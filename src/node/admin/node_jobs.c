@@ -1,8 +1,9 @@
 /* node_jobs.c: long work that people watch: what a move still has to carry, and how fast. Every
  * peer knows its own part; whoever is asked asks all others and shows what came within a second. */
 #include "node_admin_impl.h"
-#include "move/node_move.h"
-#include "rollback/node_rollback.h"
+#include "rebalance/node_move.h"
+#include "restore/node_rollback.h"
+#include "collections/node_collections.h"
 
 #define JOB_SIZE 47u              /* bytes of one job in JOBS */
 #define JOBS_WAIT_US INSTANT_S(1) /* for the answers of others */

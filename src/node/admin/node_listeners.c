@@ -6,7 +6,7 @@
  */
 #include <stdlib.h>
 
-#include "channel/node_channel.h"
+#include "events/node_channel.h"
 #include "glob.h"
 #include "node_admin_impl.h"
 

@@ -14,14 +14,16 @@ static bool watch_begin(struct node_watchers *watchers, ticket asker)
     return true;
 }
 
-void node_watchers_cancel(struct node_watchers *watchers, ticket asker)
+/* Stops a client's stream of members or events. */
+static void node_watchers_cancel(struct node_watchers *watchers, ticket asker)
 {
     for (uint32_t i = 0; i < watchers->count; i++)
         if (watchers->tickets[i] == asker)
             watchers->tickets[i--] = watchers->tickets[--watchers->count];
 }
 
-void node_watchers_member(struct node *node, uint64_t id8)
+/* Sends the new state of a member to all clients that watch members. */
+static void node_watchers_member(struct node *node, uint64_t id8)
 {
     static const struct op op = {.kind = OP_MEMBERS};
     static const struct node_outcome outcome = {.status = STATUS_OK};

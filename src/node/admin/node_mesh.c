@@ -11,6 +11,7 @@
  * listing (bulk/node_span.c), and replies with one merged report. The mesh snapshot is the
  * exception: it shows one cell. */
 #include "node_admin_impl.h"
+#include "metadata/node_metadata.h"
 
 #define MESH_WAIT_US INSTANT_S(1) /* for the answers of others */
 #define MESH_RETRIES_MAX 16u

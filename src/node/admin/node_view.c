@@ -1,7 +1,7 @@
 /* node_view.c: what drivers, checkers and tests may see of a node. Nothing here changes it, but for
  * gauges that are brought up to date. */
 #include "node_admin_impl.h"
-#include "watch/node_watch.h"
+#include "events/node_watch.h"
 #include "hint/node_hint.h"
 #include "repair/node_repair.h"
 

@@ -8,7 +8,7 @@
  * The new weight stands in the record, so a restart goes on where it was. Asking for another weight
  * meanwhile moves the target again; asking for the old one takes the change back. */
 #include "node_admin_impl.h"
-#include "move/node_move.h"
+#include "rebalance/node_move.h"
 
 /* Tells whether somebody else stores something. */
 static bool weight_has_others(const struct node *node)

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "node_chunk.h"
-#include "request/node_request.h"
+#include "kv/node_request.h"
 
 #define CHUNKS_INLINE_MAX 32768u /* bytes that are stored in the root itself */
 #define CHUNKS_IN_FLIGHT 32u     /* for one key, to leave tasks for others */

@@ -13,7 +13,7 @@
 #ifndef GOSSAMER_NODE_CHUNK_H
 #define GOSSAMER_NODE_CHUNK_H
 
-#include "core/node_core.h"
+#include "runtime/node_core.h"
 
 /* --- node_chunk.c: the chunks of a Paxos round */
 

@@ -6,7 +6,7 @@
  * suspect: a Paxos round on the root decides. */
 #include "node_chunk.h"
 #include "gc/node_gc.h"
-#include "request/node_request.h"
+#include "kv/node_request.h"
 
 #define ORPHAN_YOUNG_MS 10000u /* a check would preempt the round that writes it */
 #define ORPHAN_RETRY_MS 5000u  /* until suspects are checked again, unless they are gone */

@@ -22,7 +22,8 @@
 
 /* --- rounds */
 
-bool node_gc_new(struct node *node)
+/* Allocates what rounds need; false: no memory. */
+static bool node_gc_new(struct node *node)
 {
     struct node_gc *gc = calloc(1, sizeof(*gc));
 
@@ -41,7 +42,8 @@ bool node_gc_new(struct node *node)
            gc->due && gc->reported && gc->history;
 }
 
-void node_gc_delete(struct node *node)
+/* Ends all rounds and frees that. */
+static void node_gc_delete(struct node *node)
 {
     if (!node->state.gc)
         return;

@@ -3,14 +3,10 @@
 #ifndef GOSSAMER_NODE_GC_H
 #define GOSSAMER_NODE_GC_H
 
-#include "core/node_core.h"
+#include "runtime/node_core.h"
 
 /* --- node_gc.c */
 
-/* Allocates what rounds need; false: no memory. */
-bool node_gc_new(struct node *node);
-/* Ends all rounds and frees that. */
-void node_gc_delete(struct node *node);
 /* A message about a round, or about numbers. */
 void node_gc_message(struct node *node, uint64_t peer, const struct message *message);
 /* A page that a round wanted was read. */

@@ -6,7 +6,7 @@
  * expired since the last pass. It does so for watches while garbage collection is paused, and to
  * count expired values while a namespace has `history_bytes`. */
 #include "node_gc_impl.h"
-#include "watch/node_watch.h"
+#include "events/node_watch.h"
 
 #define EXPIRY_GRACE_MS 1000u /* most pauses are shorter */
 #define EXPIRY_REST 4u        /* the time between two passes, in durations of a pass */

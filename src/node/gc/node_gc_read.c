@@ -1,10 +1,10 @@
 /* node_gc_read.c: looking at rows for a round. Rows come in pages, as they are on the disk; what
  * was written meanwhile is told by node_gc_touch, so that a row is dropped only as it was read. */
 #include "edit.h"
-#include "channel/node_channel.h"
+#include "events/node_channel.h"
 #include "node_gc_impl.h"
 #include "rows.h"
-#include "watch/node_watch.h"
+#include "events/node_watch.h"
 
 #define GC_PAGE_BYTES (1u << 20)   /* bytes of rows in one page */
 #define GC_YOUNG_MS 2000u          /* other owners may not have such a row yet */

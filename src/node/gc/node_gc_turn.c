@@ -3,7 +3,7 @@
  * that node_gc_settle.c keeps. One owner away, and nothing begins. */
 #include "node_gc_impl.h"
 #include "hint/node_hint.h"
-#include "watch/node_watch.h"
+#include "events/node_watch.h"
 
 #define GC_MANY 256u /* dead rows from which rounds come faster */
 #define GC_FASTER 50u

@@ -20,7 +20,8 @@ static void hint_wake(struct node *node)
         node_wake(node, SUBSYSTEM_HINTS, node->now + HINT_TICK_US);
 }
 
-bool node_hints_new(struct node *node)
+/* False: no memory. Without hints.count_max there are no books at all. */
+static bool node_hints_new(struct node *node)
 {
     struct hint_config config = {.partitions = place_partition_max(node->place),
                                  .count_max = node->config.hints_count_max,
@@ -39,7 +40,8 @@ bool node_hints_new(struct node *node)
     return node->state.hints->books != NULL;
 }
 
-void node_hints_delete(struct node *node)
+/* Forgets all hints, and frees what they need. */
+static void node_hints_delete(struct node *node)
 {
     if (!node->state.hints)
         return;
@@ -116,7 +118,8 @@ void node_hint_agreed(struct node *node, uint64_t peer, instant since)
         hint_agreed(node->state.hints->books, peer, since);
 }
 
-void node_hint_tick(struct node *node)
+/* Gives what owners lack that are back. */
+static void node_hint_tick(struct node *node)
 {
     struct node_hints *hints = node->state.hints;
     struct hint_owner *owner = NULL;

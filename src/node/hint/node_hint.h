@@ -4,7 +4,7 @@
 #define GOSSAMER_NODE_HINT_H
 
 #include "hint.h"
-#include "core/node_core.h"
+#include "runtime/node_core.h"
 
 struct node_hints {
     struct hints *books;
@@ -18,10 +18,6 @@ struct node_hints {
 
 /* --- node_hint.c */
 
-/* False: no memory. Without hints.count_max there are no books at all. */
-bool node_hints_new(struct node *node);
-/* Forgets all hints, and frees what they need. */
-void node_hints_delete(struct node *node);
 /* Tells whether some owner lacks a row of the partition, as far as we know. */
 bool node_hints_hold(const struct node *node, uint32_t partition);
 /* Tells whether this peer remembers that an owner lacks a row. */
@@ -30,8 +26,6 @@ bool node_hint_is_kept(const struct node *node, uint64_t owner, struct slice row
 void node_hint_spread(struct node *node, const struct quorum_output *spread);
 /* A comparison with a peer ended: hints for it from before `since` are done with. */
 void node_hint_agreed(struct node *node, uint64_t peer, instant since);
-/* Gives what owners lack that are back. */
-void node_hint_tick(struct node *node);
 
 /* --- node_hint_give.c */
 

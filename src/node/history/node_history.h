@@ -7,7 +7,7 @@
 #ifndef GOSSAMER_NODE_PAST_H
 #define GOSSAMER_NODE_PAST_H
 
-#include "bulk/node_bulk.h"
+#include "scan/node_bulk.h"
 
 /* --- node_policies.c */
 
@@ -26,13 +26,6 @@ void node_snapshots_end(struct node *node);
 bool node_policy_confirm(struct node *node, struct slice name);
 /* Starts or continues an OP_SNAPSHOT. */
 void node_snapshot_begin(struct node *node, struct node_task *task);
-/* Loads a row of `sys` that holds a policy or the floor. */
-void node_policies_load(struct node *node, struct slice key, struct slice body);
-/* Called each second: moves the horizons, and ends the policies of abandoned backups. */
-void node_policies_tick(struct node *node);
-/* Records in the policies the losses that this peer has seen (node_history_note_loss). */
-void node_policies_share_loss(struct node *node);
-void node_policies_close(struct node *node);
 
 /* --- node_past.c */
 

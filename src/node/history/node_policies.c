@@ -230,7 +230,8 @@ static bool policy_is_forgotten(const struct node *node, const struct history_po
            crdt_stamp_ms(policy->stamp) + BACKUP_KEPT_MS < node->wall_ms;
 }
 
-void node_policies_load(struct node *node, struct slice key, struct slice body)
+/* Loads a row of `sys` that holds a policy or the floor. */
+static void node_policies_load(struct node *node, struct slice key, struct slice body)
 {
     if (slice_equal(key, slice_text(NODE_SYS_FLOOR)) && body.size == 8) {
         node->history.floor_saved = bytes_load_u64(body.data);
@@ -563,7 +564,8 @@ static void policy_record_loss(struct node *node)
     policy_publish(node, record, &(struct history_policy){.stamp = lost, .lost = lost});
 }
 
-void node_policies_share_loss(struct node *node)
+/* Records in the policies the losses that this peer has seen (node_history_note_loss). */
+static void node_policies_share_loss(struct node *node)
 {
     uint64_t any = 0;
 
@@ -582,7 +584,8 @@ void node_policies_share_loss(struct node *node)
     }
 }
 
-void node_policies_tick(struct node *node)
+/* Called each second: moves the horizons, and ends the policies of abandoned backups. */
+static void node_policies_tick(struct node *node)
 {
     node_history_save_floor(node);
     node_policies_share_loss(node); /* a policy may have arrived since the loss */
@@ -595,7 +598,7 @@ void node_policies_tick(struct node *node)
     }
 }
 
-void node_policies_close(struct node *node)
+static void node_policies_close(struct node *node)
 {
     while (node->history.count > 0)
         free(node->history.policies[--node->history.count]);

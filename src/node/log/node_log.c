@@ -404,7 +404,7 @@ static instant log_deadline(const struct node_log *log)
                                       : log->compare_at;
 }
 
-void node_logs_expire(struct node *node)
+static void node_logs_expire(struct node *node)
 {
     node->state.logs->due = INSTANT_NEVER;
     list_for_each (&node->state.logs->all, link) {
@@ -444,7 +444,7 @@ void node_log_drop(struct node *node, struct node_log *log)
         log_free(node, log);
 }
 
-void node_logs_close(struct node *node)
+static void node_logs_close(struct node *node)
 {
     if (!node->state.logs)
         return;

@@ -18,7 +18,7 @@
 #ifndef GOSSAMER_NODE_LOG_H
 #define GOSSAMER_NODE_LOG_H
 
-#include "core/node_core.h"
+#include "runtime/node_core.h"
 
 #define LOG_CHANGES_SIZE_MAX (VALUE_SIZE_MAX + 16384u) /* bytes of the rows of one request */
 #define LOG_ROW_OVERHEAD 32u                           /* bytes that count beside key and row */
@@ -71,8 +71,6 @@ void node_log_await_install(struct node *node, struct node_log *log, struct node
  * `found`, or an empty slice if the round only has to confirm that one. */
 struct slice node_log_propose(struct node *node, struct node_task *round, struct node_task *task,
                               struct slice found);
-void node_logs_expire(struct node *node);
-void node_logs_close(struct node *node);
 
 /* --- node_log_rows.c */
 

@@ -4,8 +4,7 @@
  * about to appear or disappear. The sequencer therefore first reads its key index, and waits at
  * each row that may be locked. It then takes the number of keys from its store. */
 #include "node_log_impl.h"
-#include "move/node_move.h"
-#include "repair/node_repair.h"
+#include "rebalance/node_move.h"
 
 #define COUNT_AGAIN_US INSTANT_MS(200) /* after an index row that may be locked */
 

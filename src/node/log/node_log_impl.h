@@ -4,7 +4,7 @@
 
 #include "node_log.h"
 #include "chunk/node_chunk.h"
-#include "request/node_request.h"
+#include "kv/node_request.h"
 #include "txn.h"
 
 #define LOG_ACTORS_MAX 256u /* entry peers whose forgotten ids are tracked separately */

@@ -7,7 +7,6 @@
 
 #include "node_log_impl.h"
 #include "gc/node_gc.h"
-#include "move/node_move.h"
 #include "repair/node_repair.h"
 
 #define TRUSTED UINT16_MAX /* in place of the matches of a partition */

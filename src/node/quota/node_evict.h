@@ -12,7 +12,7 @@
 #ifndef GOSSAMER_NODE_EVICT_H
 #define GOSSAMER_NODE_EVICT_H
 
-#include "core/node_core.h"
+#include "runtime/node_core.h"
 
 #define EVICT_SLOTS_MAX (1u << 22) /* of an index: 96 MiB for 3 million keys */
 #define EVICT_VICTIMS_MAX 128u     /* evictions in flight per namespace */

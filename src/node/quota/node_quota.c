@@ -126,7 +126,8 @@ void node_quota_reset(struct node *node)
     node->state.quotas = NULL;
 }
 
-void node_quota_tick(struct node *node)
+/* Counts what has to be counted, and tells the others. */
+static void node_quota_tick(struct node *node)
 {
     struct node_quotas *quotas = node->state.quotas;
 

@@ -10,7 +10,7 @@
 #ifndef GOSSAMER_NODE_QUOTA_H
 #define GOSSAMER_NODE_QUOTA_H
 
-#include "core/node_core.h"
+#include "runtime/node_core.h"
 
 #define QUOTA_BITS_SIZE ((1u << PARTITION_BITS_MAX) / 8)
 
@@ -62,8 +62,6 @@ void node_quota_follow(struct node *node);
 /* node_quota_reset forgets them, with all that was counted. */
 void node_quota_reset(struct node *node);
 bool node_has_quotas(const struct node *node);
-/* Counts what has to be counted, and tells the others. */
-void node_quota_tick(struct node *node);
 /* node_quota_used tells how much a namespace holds in the whole cluster, as far as we know. */
 uint64_t node_quota_used(const struct node *node, struct slice ns);
 /* Returns whether a namespace has a quota, and this peer has no total for it yet. */
@@ -94,6 +92,8 @@ void node_quota_recount(struct node *node, uint32_t partition);
 
 /* A peer tells what namespaces use of its partitions. */
 void node_quota_message(struct node *node, uint64_t peer, const struct message_used *used);
+/* The peer that adds up what has a name. */
+uint64_t node_quota_home(struct node *node, uint64_t name);
 
 /* --- node_evict_policy.c */
 
@@ -109,19 +109,5 @@ bool node_evict_permits_row(const struct node *node, struct slice row_key,
 
 /* Records that a request has used its key, if the namespace evicts. */
 void node_evict_note_use(struct node *node, const struct op *op);
-
-/* --- node_spent.c */
-
-/* node_spent_tell takes what clients of the proxy have asked for here. */
-void node_spent_tell(struct node *node, const struct event *event);
-/* A peer tells the same, or what they have asked for everywhere. */
-void node_spent_message(struct node *node, uint64_t peer, const struct message_spent *spent);
-/* Empties the proxy's cache if a member has died, left or restarted, because its undelivered
- * invalidations are lost. `old_rank` is -1 for a new member. */
-void node_spent_member(struct node *node, const struct swim_output *change);
-/* Called once a second. With cells, it resends invalidations, because a peer without a proxy passes
- * them on too. */
-void node_spent_tick(struct node *node);
-void node_spent_close(struct node *node);
 
 #endif

@@ -30,7 +30,5 @@ bool node_quota_is_ours(const struct node_quotas *quotas, uint32_t partition);
 uint64_t node_quota_reporter(struct node *node, uint32_t partition);
 /* Sends keys that clients have used to that peer. */
 void node_quota_send_uses(struct node *node, uint64_t peer, uint64_t name, struct slice ids);
-/* The peer that adds up what has a name. */
-uint64_t node_quota_home(struct node *node, uint64_t name);
 
 #endif

@@ -192,7 +192,8 @@ static void quarantine_start(struct node *node, struct node_quarantined *row)
     node_task_end(node, task);
 }
 
-void node_quarantine_tick(struct node *node)
+/* Asks the other owners for rows in quarantine. */
+static void node_quarantine_tick(struct node *node)
 {
     if (!node->place || list_is_empty(&node->state.quarantine->rows))
         return;
@@ -258,7 +259,8 @@ void node_quarantine_gone(struct node *node, struct node_task *task, enum status
     node_task_end(node, task);
 }
 
-void node_quarantine_reset(struct node *node)
+/* Another cluster was found, or the node ends. */
+static void node_quarantine_reset(struct node *node)
 {
     struct list *link;
 

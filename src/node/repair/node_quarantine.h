@@ -12,7 +12,7 @@
 #include "pool.h"
 #include "types.h"
 
-#include "core/node_core.h"
+#include "runtime/node_core.h"
 
 #define NODE_SYS_SUMS "sums/"       /* names of rows of `sys` (node_sums.c) */
 #define NODE_SYS_SIZES "sums/sizes" /* of namespaces (node_sizes.c) */

@@ -27,7 +27,7 @@ void node_recount_want(struct node *node, uint32_t partition)
         recount_wait(node, 0);
 }
 
-bool node_recount_is_running(const struct node *node, uint32_t partition)
+static bool node_recount_is_running(const struct node *node, uint32_t partition)
 {
     return node->state.recount->walk.is_running && node->state.recount->walk.partition == partition;
 }

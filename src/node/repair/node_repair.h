@@ -3,7 +3,8 @@
 #ifndef GOSSAMER_NODE_REPAIR_H
 #define GOSSAMER_NODE_REPAIR_H
 
-#include "core/node_core.h"
+#include "runtime/node_core.h"
+#include "node_batch.h"
 #include "node_conflicts.h"
 #include "node_quarantine.h"
 #include "node_sizes.h"
@@ -35,15 +36,11 @@ bool node_partition_is_quarantined(const struct node *node, uint32_t partition);
 void node_row_quarantine(struct node *node, struct slice row_key);
 /* Ends a task of this file: the row is sound again (OK), or will be tried again. */
 void node_quarantine_ended(struct node *node, struct node_task *task, enum status status);
-/* Asks the other owners for rows in quarantine. */
-void node_quarantine_tick(struct node *node);
 /* The other owners have answered, or not enough of them. */
 void node_quarantine_read(struct node *node, struct node_task *task,
                           const struct quorum_output *done);
 /* Nobody has it: it goes, unless somebody has written it meanwhile. */
 void node_quarantine_gone(struct node *node, struct node_task *task, enum status status);
-/* Another cluster was found, or the node ends. */
-void node_quarantine_reset(struct node *node);
 
 /* --- node_recount.c */
 
@@ -51,13 +48,10 @@ void node_quarantine_reset(struct node *node);
 void node_recount_want(struct node *node, uint32_t partition);
 /* Returns whether that is scheduled or running. */
 bool node_recount_is_due(const struct node *node, uint32_t partition);
-bool node_recount_is_running(const struct node *node, uint32_t partition);
 /* Forgets what was asked for: everything is counted from the beginning, or known. */
 void node_recount_reset(struct node *node);
 /* Nothing is known of the rows that are there. */
 void node_recount_all(struct node *node);
-
-/* --- node_recount_page.c */
 
 /* --- node_scrub.c */
 
@@ -102,5 +96,29 @@ bool node_recount_is_unknown(const struct node *node, uint32_t partition);
 /* Return the struct node_size of each namespace, and the sum of those for which the map is full. */
 const struct map *node_sizes_by_name(const struct node *node);
 const struct node_size *node_sizes_rest(const struct node *node);
+
+/* --- node_take.c */
+
+/* A former owner offers what it has left. */
+void node_take_offered(struct node *node, uint64_t peer, const struct message_hand_offer *offer);
+void node_take_pulled(struct node *node, const struct sync_output *fact);
+void node_take_done(struct node *node, const struct sync_output *done);
+
+/* --- node_sync.c */
+
+/* One row of a batch is merged durably, or was read to be given; the task ends with the caller. */
+void node_batch_row(struct node *node, struct node_task *task, enum status status,
+                    struct slice object);
+/* Handles the outputs of anti-entropy. */
+void node_sync_emit(void *context, const struct sync_output *output);
+/* Returns the bytes of rows that were merged from other owners since the start. */
+uint64_t node_sync_taken(const struct node *node);
+
+/* --- node_rounds.c */
+
+/* Makes a round with every peer due, first with those in our zone. */
+void node_rounds_restart(struct node *node);
+/* Takes what a peer says of that: equal sums put off the next round with it. */
+void node_rows_heard(struct node *node, uint64_t peer, uint64_t rows);
 
 #endif

@@ -30,4 +30,20 @@ void node_sizes_row(struct node *node, struct slice row_key, struct node_row_siz
 void node_sizes_persist(struct node *node, struct store_row *row);
 void node_sizes_kept(struct node *node, struct slice body);
 
+/* node_take.c */
+bool node_take_runs(struct node *node, uint64_t peer);
+
+/* node_sync.c */
+/* A page of them was read. */
+void node_leaf_loaded(struct node *node, struct node_read *read, const struct event *event);
+
+/* node_rounds.c */
+/* Begins rounds of anti-entropy whose time has come. */
+void node_sync_tick(struct node *node);
+/* node_rows_told sums up what we and a peer both hold, for a PING or ACK to it; 0 while that
+ * changes. node_rows_heard takes what a peer says: equal sums put off the next round with it. */
+uint64_t node_rows_told(struct node *node, uint64_t peer);
+/* A round of anti-entropy ended. */
+void node_sync_done(struct node *node, const struct sync_output *done);
+
 #endif

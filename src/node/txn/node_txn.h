@@ -18,7 +18,7 @@
 #ifndef GOSSAMER_NODE_TXN_H
 #define GOSSAMER_NODE_TXN_H
 
-#include "core/node_core.h"
+#include "runtime/node_core.h"
 #include "txn.h"
 
 #define TXN_RECORD_NAME 32u /* hexadecimal digits in the key of a record */
@@ -29,7 +29,6 @@
 void node_txn_begin(struct node *node, struct node_task *task);
 /* Handles the timeout of a task that belongs to a transaction or a script. */
 void node_txn_expired(struct node *node, struct node_task *task);
-void node_txns_close(struct node *node);
 
 /* --- node_txn_script.c */
 

@@ -14,7 +14,7 @@
 #include <stdlib.h>
 
 #include "node_txn_impl.h"
-#include "bulk/node_bulk.h"
+#include "nslock/node_nslock.h"
 
 #define READ_PASSES_MAX 5u /* then a read-only transaction takes locks */
 
@@ -591,7 +591,7 @@ void node_txn_expired(struct node *node, struct node_task *task)
     }
 }
 
-void node_txns_close(struct node *node)
+static void node_txns_close(struct node *node)
 {
     if (node_working_copies(node))
         node_working_copies_close(node);

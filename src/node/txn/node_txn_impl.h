@@ -4,7 +4,7 @@
 
 #include "node_txn.h"
 #include "chunk/node_chunk.h"
-#include "request/node_request.h"
+#include "kv/node_request.h"
 
 #define BACKGROUND_US INSTANT_S(5) /* timeout of messages without a client */
 #define TXN_RECORD_FIXED 17u       /* bytes of a record before the request: branch | wall ms u64 */

@@ -1,7 +1,7 @@
 /* net.c: what tests say to the small world of net.h. */
 #include "net.h"
 
-#include "move/node_move.h"
+#include "rebalance/node_move.h"
 
 uint32_t net_operations_max = 64, net_cell_max = 0, net_members_max = 256;
 

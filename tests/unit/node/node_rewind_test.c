@@ -2,7 +2,7 @@
 #include "history/history_net.h"
 #include "room.h"
 #include "service_net.h"
-#include "strong/strong_net.h"
+#include "paxos/strong_net.h"
 #include "watch_net.h"
 
 #define YEAR_MS 31536000000ull

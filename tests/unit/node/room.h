@@ -4,16 +4,16 @@
 
 #include <stdlib.h>
 
-#include "core/node_core_impl.h"
+#include "runtime/node_core_impl.h"
 #include "quota/node_quota_impl.h"
-#include "watch/node_watch_impl.h"
+#include "events/node_watch_impl.h"
 #include "hint/node_hint_impl.h"
 #include "gc/node_gc_impl.h"
 #include "repair/node_repair_impl.h"
-#include "move/node_move_impl.h"
-#include "keys/node_keys_impl.h"
-#include "request/node_request_impl.h"
-#include "bulk/node_bulk_impl.h"
+#include "rebalance/node_move_impl.h"
+#include "membership/node_membership_impl.h"
+#include "kv/node_request_impl.h"
+#include "scan/node_bulk_impl.h"
 #include "admin/node_admin_impl.h"
 #include "node_room.h"
 

@@ -1,5 +1,5 @@
 /* node_mesh_test.c: a question to all peers at once: who is silent holds nobody up for long. */
-#include "core/node_core.h"
+#include "runtime/node_core.h"
 #include "net.h"
 
 static const struct op sizes = {.kind = OP_SPACE_LIST, .space.with_sizes = true};

@@ -1,6 +1,6 @@
 /* node_pause_test.c: what a peer takes from others pauses, and goes on, when somebody says so. */
 #include "field.h"
-#include "move/node_move.h"
+#include "rebalance/node_move.h"
 #include "net.h"
 #include "room.h"
 

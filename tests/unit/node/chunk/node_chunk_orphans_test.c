@@ -1,7 +1,7 @@
 /* node_chunk_orphans_test.c: no chunk outlives its collection, and none goes before it. The
  * scrubber is off. */
 #include "gc_net.h"
-#include "strong/list_net.h"
+#include "paxos/list_net.h"
 #include "chunk/node_chunk.h"
 
 static void collect(struct net *net, unsigned ms)

@@ -1,7 +1,7 @@
 /* node_chunk_test.c: a list that is too long for its row. */
 #include "chunk/node_chunk.h"
 #include "gc_net.h"
-#include "strong/list_net.h"
+#include "paxos/list_net.h"
 #include "repair/node_repair.h"
 
 static uint8_t archive[65536];

@@ -3,7 +3,7 @@
 #define TEST_NODE_LOG_NET_H
 
 #include "log/node_log_impl.h"
-#include "strong/script_net.h"
+#include "paxos/script_net.h"
 
 struct log_net {
     struct net *net;

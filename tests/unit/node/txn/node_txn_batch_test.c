@@ -1,5 +1,5 @@
 /* node_txn_batch_test.c: scripts that wait go into one transaction. */
-#include "strong/script_net.h"
+#include "paxos/script_net.h"
 
 /* While the first one is being made seven others come to their ends. */
 TEST(test_who_waits_goes_with_the_others)

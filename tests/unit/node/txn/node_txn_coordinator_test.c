@@ -1,6 +1,6 @@
 /* node_txn_coordinator_test.c: transactions are atomic, whichever peer crashes. */
 #include "gc_net.h"
-#include "strong/script_net.h"
+#include "paxos/script_net.h"
 #include "txn.h"
 
 static uint8_t room[4096];

@@ -1,6 +1,6 @@
 /* node_txn_delete_test.c: a deletion without a record is isolated, or its client gets an error. */
 #include "gc_net.h"
-#include "strong/script_net.h"
+#include "paxos/script_net.h"
 
 #define KEY_COUNT 80u /* more than a deletion locks at once */
 

@@ -1,5 +1,5 @@
 /* node_txn_idempotency_test.c: the part that makes a transaction take effect once. */
-#include "strong/strong_net.h"
+#include "paxos/strong_net.h"
 #include "txn/node_txn_impl.h"
 
 /* What the part's key would hold after one side, as answers to its first step. */

@@ -1,5 +1,5 @@
 /* node_txn_optional_test.c: an optional transaction gives way whenever locks would do harm. */
-#include "strong/script_net.h"
+#include "paxos/script_net.h"
 
 /* A transaction that increments the keys "a" and "k". */
 static struct op increments(bool is_optional)

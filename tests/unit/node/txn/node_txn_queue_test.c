@@ -1,5 +1,5 @@
 /* node_txn_queue_test.c: transactions on the same keys queue, also on a slow network. */
-#include "strong/script_net.h"
+#include "paxos/script_net.h"
 #include "txn/node_txn_impl.h"
 
 /* Adds 1 to the keys a and b, as a Redis client would. */

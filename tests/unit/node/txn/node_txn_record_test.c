@@ -1,5 +1,5 @@
 /* node_txn_record_test.c: the record of a transaction is as available as its keys. */
-#include "strong/script_net.h"
+#include "paxos/script_net.h"
 #include "txn/node_txn_impl.h"
 
 /* Adds 1 to the keys a<number> and b<number>. */

@@ -1,6 +1,6 @@
 /* node_txn_recovery_test.c: large transactions finish when links or disks are slow. */
 #include "gc_net.h"
-#include "strong/script_net.h"
+#include "paxos/script_net.h"
 #include "txn/node_txn_impl.h"
 
 #define KEYS 600u

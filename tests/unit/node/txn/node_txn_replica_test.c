@@ -1,6 +1,6 @@
 /* node_txn_replica_test.c: working copies start from the local replica, and the owners validate
  * them. */
-#include "strong/script_net.h"
+#include "paxos/script_net.h"
 #include "txn/node_txn_impl.h"
 
 #define ITEMS 60u

@@ -1,7 +1,7 @@
 /* node_txn_rerun_test.c: scripts that fail validation run again while their keys stay locked. */
 #include <ctype.h>
 
-#include "strong/script_net.h"
+#include "paxos/script_net.h"
 
 /* The client has gone when its script should run once more: the keys are free again soon. */
 TEST(test_a_client_that_is_gone_keeps_no_key)

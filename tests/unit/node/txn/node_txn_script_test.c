@@ -1,6 +1,6 @@
 /* node_txn_script_test.c: scripts over several keys run on drafts, follow each other, and change
  * all of their keys at one moment, whatever others do meanwhile. */
-#include "strong/script_net.h"
+#include "paxos/script_net.h"
 
 TEST(test_scripts_of_one_peer_follow_each_other)
 {

@@ -1,7 +1,7 @@
 /* node_txn_state_test.c: a read of several keys takes no locks, and still sees a consistent
  * snapshot. */
 #include "txn/node_txn_impl.h"
-#include "strong/strong_net.h"
+#include "paxos/strong_net.h"
 #include "txn.h"
 
 static const char *const KEYS[] = {"k", "l", "m"};

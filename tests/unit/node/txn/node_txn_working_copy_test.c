@@ -1,5 +1,5 @@
 /* node_txn_working_copy_test.c: a working copy equals its key, for every type and after expiry. */
-#include "strong/script_net.h"
+#include "paxos/script_net.h"
 
 /* What a command about "k" replies, asked of the owners or of a draft. */
 static struct slice reply_to(struct net *net, bool is_draft, const struct slice *args,

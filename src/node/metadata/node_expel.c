@@ -1,0 +1,57 @@
+/* node_expel.c: peers whose key no member talks to any more
+ * (docs/internals/security.md#api-tokens): lost, stolen or copied machines. An id is the hash of a
+ * public key, so it stands in the list of tokens as a revoked one that permits nothing: that list
+ * is with every peer, on every disk, and only grows.
+ *
+ *   operator -- DELETE /v1/members/{id}?revoke=true --> any peer
+ *     tells everybody, the expelled peer as well: it stops, and does not start again
+ *     gives its place up (GONE): others make its copies anew (node_forget.c)
+ *
+ * The machine still has the cluster's key, with which it could come under another id: that key is
+ * to be rotated as well. */
+#include "node_metadata_impl.h"
+#include "rebalance/node_move.h"
+
+enum status node_expel(struct node *node, const struct node_id *id)
+{
+    const struct message message = {.kind = MESSAGE_TOKEN,
+                                    .token = {.hash = slice_of(id->bytes, NODE_ID_SIZE),
+                                              .made_ms = node->wall_ms,
+                                              .is_revoked = 1}};
+    uint64_t id8 = id_prefix(id);
+
+    if (!node->place || node->phase != NODE_OPEN)
+        return STATUS_NOT_READY;
+    if (id8 == node->self)
+        return STATUS_CONFLICT;
+    if (!swim_find(node->swim, id8) && !place_find(node->place, id8))
+        return STATUS_MISSING;
+    if (tokens_count(node->tokens) >= TOKENS_MAX)
+        return STATUS_FULL;
+    node_send_all(node, &message); /* first, or it would not hear of it */
+    node_replicated_receive(node, node->self, &message);
+    node_expel_watch(node);
+    return STATUS_OK;
+}
+
+/* The list of tokens has something new, or was read at the start. */
+void node_expel_learned(struct node *node, uint64_t id8)
+{
+    if (!node_is_expelled(node, id8))
+        return;
+    node_trace(node, TRACE_EXPELLED, id8, 0, 0);
+    if (id8 == node->self)
+        effects_push(node->fx, EFFECT_STOP)->stop.reason = STATUS_EXPELLED;
+}
+
+void node_expel_watch(struct node *node)
+{
+    for (uint32_t i = 0; i < place_count(node->place); i++) {
+        const struct place_record *record = place_at(node->place, i);
+        uint64_t id8 = id_prefix(&record->id);
+
+        if (record->state != PLACE_OUT && record->state != PLACE_GONE && id8 != node->self &&
+            node_is_expelled(node, id8))
+            node_forget_put(node, id8, true);
+    }
+}

@@ -1,0 +1,226 @@
+/* node_tokens.c: API tokens: every peer has all of them, so that any peer lets a client in or turns
+ * it away by itself, also one that is cut off. They travel as settings of namespaces do: told at
+ * once, compared by TABLE when digests differ, kept in `sys`. A peer that is cut off hears of a
+ * revocation when it is back; a token that expires needs no hearing. */
+#include "node_metadata_impl.h"
+
+#define TOKENS_AIR 24 /* places that stay free for what is made at several peers at once */
+
+/* Takes in a change and writes it at once, so that no restart brings a revoked token back. OK:
+ * `task` (0: none) learns of the commit; STALE, FULL; OVERLOAD: it is written later. */
+static enum status tokens_take(struct node *node, const struct token *token, uint64_t task)
+{
+    enum status status = tokens_merge(node->tokens, token);
+
+    if (status != STATUS_OK)
+        return status;
+    node_trace(node, TRACE_TOKEN_CHANGED, token_id(token), token->is_revoked, 0);
+    return node_replicated_changed(node, SUBSYSTEM_TOKENS, token, task) ? STATUS_OK
+                                                                        : STATUS_OVERLOAD;
+}
+
+/* Copies a text whose bound was checked, and returns its size. */
+static uint8_t tokens_text(uint8_t *room, struct slice text)
+{
+    ensure(text.size <= UINT8_MAX);
+    if (text.size > 0)
+        memcpy(room, text.data, text.size);
+    return (uint8_t)text.size;
+}
+
+static void tokens_received(struct node *node, uint64_t peer, const struct message *received)
+{
+    const struct message_token *message = &received->token;
+    struct token token = {.scopes = message->scopes,
+                          .made_ms = message->made_ms,
+                          .expires_ms = message->expires_ms,
+                          .is_revoked = message->is_revoked != 0};
+
+    (void)peer;
+    if (message->hash.size != TOKEN_HASH_SIZE) {
+        metric_add(&node->metrics, METRIC_DROP_MALFORMED, 1);
+        return;
+    }
+    memcpy(token.hash, message->hash.data, TOKEN_HASH_SIZE);
+    token.name_size = tokens_text(token.name, message->name);
+    token.prefix_size = tokens_text(token.prefix, message->prefix);
+    if (tokens_take(node, &token, 0) != STATUS_STALE)
+        node_expel_learned(node, token_id(&token));
+}
+
+static struct message tokens_encode(struct node *node, const void *entry, struct writer *name)
+{
+    const struct token *token = entry;
+
+    (void)node;
+    write_u64(name, token_id(token));
+    return (struct message){.kind = MESSAGE_TOKEN,
+                            .token = {.hash = slice_of(token->hash, TOKEN_HASH_SIZE),
+                                      .scopes = token->scopes,
+                                      .name = slice_of(token->name, token->name_size),
+                                      .prefix = slice_of(token->prefix, token->prefix_size),
+                                      .made_ms = token->made_ms,
+                                      .expires_ms = token->expires_ms,
+                                      .is_revoked = token->is_revoked}};
+}
+
+static const void *tokens_entry(const struct node *node, uint32_t index)
+{
+    return index < tokens_count(node->tokens) ? tokens_at(node->tokens, index) : NULL;
+}
+
+static uint64_t tokens_sum(const struct node *node)
+{
+    return tokens_digest(node->tokens);
+}
+
+/* Returns an id whose lowest bit is replaced by whether the token is revoked. */
+static uint64_t tokens_word(const struct token *token)
+{
+    return (token_id(token) & ~UINT64_C(1)) | token->is_revoked;
+}
+
+static struct slice tokens_brief(struct node *node)
+{
+    uint32_t count = tokens_count(node->tokens);
+    struct writer out = effects_writer(node->fx, 8u * count);
+
+    for (uint32_t i = 0; i < count; i++)
+        write_u64(&out, tokens_word(tokens_at(node->tokens, i)));
+    return writer_done(&out);
+}
+
+static bool tokens_brief_has(const struct node *node, const void *token, struct slice brief)
+{
+    (void)node;
+    for (struct reader in = reader_over(brief); reader_left(&in) >= 8;) {
+        uint64_t theirs = read_u64(&in);
+
+        if (theirs == tokens_word(token) || theirs == (token_id(token) | 1))
+            return true;
+    }
+    return false;
+}
+
+static const struct replicated_list tokens_replicated = {.prefix = "token/",
+                                                         .at = tokens_entry,
+                                                         .encode = tokens_encode,
+                                                         .merge = tokens_received,
+                                                         .digest = tokens_sum,
+                                                         .kind = MESSAGE_TOKEN,
+                                                         .brief_at =
+                                                             offsetof(struct message, table.tokens),
+                                                         .brief = tokens_brief,
+                                                         .is_in_brief = tokens_brief_has};
+
+const struct node_subsystem node_tokens_subsystem = {.list = &tokens_replicated};
+
+/* --- what an operator asks */
+
+/* A change holds at once, here and at everybody; it is answered when it is on this peer's disk. */
+static void tokens_change(struct node *node, struct node_task *task, const struct token *token)
+{
+    const struct message message = node_replicated_message(node, SUBSYSTEM_TOKENS, token);
+    enum status status = node->is_read_only ? STATUS_READ_ONLY : tokens_take(node, token, task->id);
+
+    if (status == STATUS_OK)
+        node_send_all(node, &message);
+    else
+        node_tokens_stored(node, task, status);
+}
+
+void node_tokens_stored(struct node *node, struct node_task *task, enum status status)
+{
+    const struct node_outcome outcome = {.status = status};
+    const struct op op = {.kind = OP_TOKENS}; /* what a result shows must outlive the task */
+
+    ensure(task->op.kind == OP_TOKENS);
+    if (!task->is_cancelled) {
+        struct result *result = node_reply_client(node, &op, task->ticket, &outcome);
+
+        if (status == STATUS_OK && task->object) { /* a new one */
+            struct token *token = effects_alloc(node->fx, sizeof(*token));
+
+            *token = *tokens_find_id(node->tokens, task->op.tokens.id);
+            result->tokens.items = token;
+            result->tokens.count = 1;
+            result->tokens.secret = effects_copy(node->fx, blob_slice(task->object));
+        }
+    }
+    node_task_end(node, task);
+}
+
+static void tokens_add(struct node *node, struct node_task *task)
+{
+    const struct op *op = &task->op;
+    struct token token = {.scopes = op->tokens.scopes,
+                          .made_ms = node->wall_ms,
+                          .expires_ms = op->tokens.ttl_ms ? node->wall_ms + op->tokens.ttl_ms : 0};
+    uint8_t secret[TOKEN_HASH_SIZE];
+    char text[TOKEN_TEXT_SIZE];
+
+    ensure(op->tokens.name.size <= TOKEN_NAME_MAX && op->tokens.prefix.size <= TOKEN_PREFIX_MAX);
+    if (!node_clock_admits(node, task))
+        return;
+    token.name_size = tokens_text(token.name, op->tokens.name);
+    token.prefix_size = tokens_text(token.prefix, op->tokens.prefix);
+    node->ports.entropy.fill(node->ports.entropy.context, secret, sizeof(secret));
+    token_text(secret, text);
+    token_hash(slice_text(text), token.hash);
+    task->op.tokens.id = token_id(&token);
+    task->object = blob_copy(slice_text(text));
+    if (!task->object)
+        node_tokens_stored(node, task, STATUS_MEMORY);
+    else if (tokens_count(node->tokens) + TOKENS_AIR >= TOKENS_MAX)
+        node_tokens_stored(node, task, STATUS_FULL);
+    else
+        tokens_change(node, task, &token);
+}
+
+static void tokens_revoke(struct node *node, struct node_task *task)
+{
+    const struct token *known = tokens_find_id(node->tokens, task->op.tokens.id);
+    struct token revoked;
+
+    if (!known || known->is_revoked) {
+        node_tokens_stored(node, task, STATUS_MISSING);
+        return;
+    }
+    revoked = *known;
+    revoked.is_revoked = true;
+    tokens_change(node, task, &revoked);
+}
+
+static void tokens_list(struct node *node, struct node_task *task)
+{
+    const struct node_outcome outcome = {.status = STATUS_OK};
+    const struct op op = {.kind = OP_TOKENS};
+    struct result *result = node_reply_client(node, &op, task->ticket, &outcome);
+    uint32_t count = tokens_count(node->tokens);
+    struct token *rows = effects_alloc(node->fx, (count + 1) * sizeof(*rows));
+
+    for (uint32_t i = 0; i < count; i++)
+        if (!tokens_at(node->tokens, i)->is_revoked)
+            rows[result->tokens.count++] = *tokens_at(node->tokens, i);
+    result->tokens.items = rows;
+    node_task_end(node, task);
+}
+
+static void tokens_expired(struct node *node, struct node_task *task)
+{
+    node_tokens_stored(node, task, STATUS_DEADLINE);
+}
+
+void node_tokens_begin(struct node *node, struct node_task *task)
+{
+    static const struct task_handlers handlers = {.stored = node_tokens_stored,
+                                                  .expired = tokens_expired};
+
+    task->handlers = &handlers;
+    if (task->op.tokens.step == TOKENS_CREATE)
+        tokens_add(node, task);
+    else if (task->op.tokens.step == TOKENS_REVOKE)
+        tokens_revoke(node, task);
+    else
+        tokens_list(node, task);
+}
