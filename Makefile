@@ -39,6 +39,9 @@ ARCHITECTURE := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine)))
 
 CORE_ROOMS := base wire seal edge swim kad place balance hint quorum sync crdt store catalog table flow files certs redis backup dns proxy h2 script sql node
 ROOMS ?= $(CORE_ROOMS)
+# A module is a folder of src, or of one of these groups.
+GROUPS := mesh replica values flows frontends
+module_folder = $(wildcard src/$(1) $(GROUPS:%=src/%/$(1)))
 FLAVOR := $(if $(filter 0,$(SAN)),release,asan)
 # The directory of the programs that the tests of real peers run.
 TESTED := $(BUILD)/$(FLAVOR)
@@ -115,16 +118,16 @@ LINK_trial := $(LINK_release)
 LINK_lto := $(LINK_hardened) $(if $(LTO),-flto=auto $(FLAGS_lto))
 # Only tests may include the headers of tests/lib. The private headers of a module are also visible to
 # its unit tests and its subfolders.
-extra_flags = $(if $(filter src/node/% src/edge/% src/host/% src/cli/%,$(1)),-Isrc/$(word 2,$(subst /, ,$(1)))) \
+extra_flags = $(foreach d,src/node src/frontends/edge src/host src/cli,$(if $(filter $(d)/%,$(1)),-I$(d))) \
 	$(if $(filter tests/%,$(1)),-Itests/lib) \
-	$(if $(filter tests/unit/%,$(1)),$(foreach d,src tests/unit,-I$(d)/$(word 3,$(subst /, ,$(1))))) \
+	$(if $(filter tests/unit/%,$(1)),$(foreach m,$(word 3,$(subst /, ,$(1))),-I$(call module_folder,$(m)) -Itests/unit/$(m))) \
 	$(if $(filter tests/store/%,$(1)),-Isrc/host)
 
-# Lua is linked statically, so that src/script can intercept calls inside it (docs/internals/scripts.md#counting-work).
+# Lua is linked statically, so that src/values/script can intercept calls inside it (docs/internals/scripts.md#counting-work).
 LUA_WRAPPED := luaS_newlstr luaH_next luaH_set luaH_setnum luaD_precall luaC_step luaC_fullgc luaL_pushresult \
 	lua_rawgeti lua_checkstack lua_lessthan lua_isnumber lua_tonumber lua_tointeger luaK_concat luaK_infix
 LIBS_lua := $(foreach f,$(LUA_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f)) -l:liblua5.1.a
-# So is SQLite, parts of which src/sql replaces (docs/internals/sql.md#private-parts-of-sqlite).
+# So is SQLite, parts of which src/values/sql replaces (docs/internals/sql.md#private-parts-of-sqlite).
 SQLITE_WRAPPED := sqlite3AtoF sqlite3MemCompare sqlite3VdbeFindCompare sqlite3Fts3Init sqlite3Fts5Init sqlite3RtreeInit \
 	sqlite3_str_appendf
 LIBS_sqlite := $(foreach f,$(SQLITE_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f)) -l:libsqlite3.a
@@ -155,11 +158,11 @@ CLANG_FORMAT := CLANG_FORMAT=$(abspath $(TOOLS))/bin/clang-format
 TEST_TOOLS := $(TOOLS)/installed $(TOOLS)/bin/promtool
 
 # ---------------------------------------------------------------- files
-core_sources = $(foreach r,$(ROOMS),$(wildcard src/$(r)/*.c src/$(r)/*/*.c))
+core_sources = $(foreach d,$(foreach r,$(ROOMS),$(call module_folder,$(r))),$(wildcard $(d)/*.c $(d)/*/*.c))
 objects = $(patsubst %.c,$(BUILD)/$(1)/obj/%.o,$(2))
 CORE_SOURCES := $(core_sources)
 LLHTTP_SOURCES := $(if $(filter edge,$(ROOMS)),$(LLHTTP_FILES))
-UI_SOURCES := $(if $(filter edge,$(ROOMS)),src/ui/embed.S) $(if $(filter redis,$(ROOMS)),src/redis/builtins.S)
+UI_SOURCES := $(if $(filter edge,$(ROOMS)),src/ui/embed.S) $(if $(filter redis,$(ROOMS)),src/values/redis/builtins.S)
 HOST_SOURCES := $(wildcard src/host/*.c src/host/*/*.c)
 CLI_SOURCES := $(wildcard src/cli/*.c src/cli/*/*.c)
 UNIT_ROOMS := $(ROOMS) $(if $(HOST_SOURCES),host) $(if $(CLI_SOURCES),cli)
@@ -205,7 +208,7 @@ $(BUILD)/$(1)/obj/%.o: %.c $(BUILD)/$(1)/flags.list
 		$$(if $$(filter $$(UNOPTIMISED_$(1)),$$<),$$(UNIT_$(1))) -MF $$@.dep -c $$< -o $$@ $$(SAVE_WARNINGS)
 	@mv $$@.dep $$(@:.o=.d)
 
-$(BUILD)/$(1)/obj/%.o: %.S $(wildcard src/ui/* src/redis/*.lua) $(BUILD)/$(1)/flags.list
+$(BUILD)/$(1)/obj/%.o: %.S $(wildcard src/ui/* src/values/redis/*.lua) $(BUILD)/$(1)/flags.list
 	@mkdir -p $$(@D)
 	@echo "  AS    $(1) $$<"
 	@$$(CC_$(1)) -c $$< -o $$@

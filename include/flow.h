@@ -30,8 +30,9 @@ struct flow {
     flow_step *step; /* NULL: the flow finishes with the next result */
     struct op op;    /* the op to run now; its slices stay valid until the next step */
     instant elapsed; /* from the start of the flow to the latest result */
-    void *context;   /* the driver's state, for steps outside src/flow, which know their driver */
-    bool is_unsent;  /* the flow holds back a write, which therefore has not been applied */
+    void *
+        context; /* the driver's state, for steps outside src/flows/flow, which know their driver */
+    bool is_unsent; /* the flow holds back a write, which therefore has not been applied */
 };
 
 /* flow_resume passes the result of flow->op to the flow. It returns true if the driver must run

@@ -18,7 +18,7 @@ enum listen_kind {
 /* The shard channel on which SCRIPT FLUSH is announced to all peers. */
 #define SCRIPT_FLUSH_CHANNEL "__gossamer__:script-flush"
 
-/* Which changes of keys are told, and how (channel/node_notes.c). */
+/* Which changes of keys are told, and how (events/node_notes.c). */
 #define NOTIFY_KEYSPACE 1u /* "__keyspace@0__:key" says what happened */
 #define NOTIFY_KEYEVENT 2u /* "__keyevent@0__:set" says to which key */
 #define NOTIFY_GENERIC 4u

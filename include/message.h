@@ -125,7 +125,7 @@ struct place_record {
                            */
     struct label host_next, zone_next;
     uint32_t life; /* how often it lost rows or promises it had given its word for, as far as that
-                      mattered (move/node_lack.c) */
+                      mattered (rebalance/node_lack.c) */
     uint64_t cell; /* place_cell_pack: that of its list when it was written; 0: all peers are one */
     uint64_t factors; /* the replication factors that its writer knew (place_replicas.c) */
     struct place_resize resize; /* WEIGHING only: the change that this peer coordinates */

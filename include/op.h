@@ -1,5 +1,6 @@
-/* op.h: requests and their results, independent of any protocol. A front end (src/edge) parses a
- * request into a `struct op` and encodes the `struct result`; the node sees only these two.
+/* op.h: requests and their results, independent of any protocol. A front end (src/frontends/edge)
+ * parses a request into a `struct op` and encodes the `struct result`; the node sees only these
+ * two.
  *
  * Both are tagged unions. `kind` selects one member of the union, the family of that kind, and
  * only that member may be read or written. Code that handles every kind uses the common part.
@@ -172,7 +173,7 @@ enum consistency {
 #define CONDITION_EXCLUSIVE 16u
 #define OP_ETAGS_MAX 8
 
-/* The position of a watcher (watch/node_watch.c). It has received every change that the owners
+/* The position of a watcher (events/node_watch.c). It has received every change that the owners
  * accepted up to `stamp`, each by its own clock, except those of `missing` peers. */
 struct watch_cursor {
     uint64_t stamp; /* 0: no position */
@@ -407,7 +408,7 @@ struct op_restore {
     bool has_hidden_rows; /* a field of a map may have rows of several types, which all stay */
 };
 
-/* A script publishes in two requests (channel/node_publish.c). */
+/* A script publishes in two requests (events/node_publish.c). */
 enum publish_mode {
     PUBLISH_SEND,      /* sends the message, unless the peer is overloaded */
     PUBLISH_CHECK,     /* before the commit: only checks for overload */

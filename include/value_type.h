@@ -1,6 +1,6 @@
 /* value_type.h: the state machine of a strong key. Consensus, chunks and transactions treat values
  * and commands as opaque bytes, and use this interface for everything that depends on their
- * meaning. src/redis implements it.
+ * meaning. src/values/redis implements it.
  *
  * A change is a list of steps (edit.h), among which are the commands of the type. All functions are
  * deterministic and do no I/O, so a transaction can try a change first and apply it later. */

@@ -186,7 +186,8 @@ void host_setup_running(struct host *host)
     host->log.level = (enum trace_level)host_number(host, SETTING_LOG_LEVEL);
 }
 
-/* Advertises the first TCP socket of a listener to other peers (src/edge/conn/edge_peer.c). */
+/* Advertises the first TCP socket of a listener to other peers
+ * (src/frontends/edge/conn/edge_peer.c). */
 static void host_tag_listener(const struct host *host, const struct host_sockets *sockets,
                               enum edge_listener_id listener, struct writer *out)
 {

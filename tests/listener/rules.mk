@@ -3,7 +3,7 @@
 # length of a table are compiled again, without optimization, and are linked before libcore.a.
 LINE := $(BUILD)/listener
 LINE_TABLES := $(LINE)/proto/listeners.def $(LINE)/proto/config.def
-LINE_OBJECTS := $(patsubst %.c,$(LINE)/%.o,tests/listener/line/line.c src/edge/edge.c src/gossamerd.c) \
+LINE_OBJECTS := $(patsubst %.c,$(LINE)/%.o,tests/listener/line/line.c src/frontends/edge/edge.c src/gossamerd.c) \
 	$(patsubst %,$(LINE)/%/folder.o,$(call folders,$(HOST_SOURCES)))
 LINE_COMPILE = @mkdir -p $(@D) && echo "  CC    $@" && $(CC) -I$(LINE)/proto $(COMMON) -g0 -O0 -fPIE -iquote .
 LISTENER_TEST := $(BUILD)/$(FLAVOR)/test/listener/listener_test

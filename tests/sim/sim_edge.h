@@ -1,5 +1,5 @@
-/* sim_edge.h: the profile `frontend`. Its clients send bytes to the real front ends (src/edge) of
- * simulated peers and know only the bytes that come back
+/* sim_edge.h: the profile `frontend`. Its clients send bytes to the real front ends
+ * (src/frontends/edge) of simulated peers and know only the bytes that come back
  * (docs/internals/simulator.md#the-front-ends).
  *
  *   sim_edge          the plan and the phases of a run

@@ -1,8 +1,8 @@
 """doors.py: rules of tidy.py for rooms that are divided into folders.
 
-A room is divided when rooms.txt has rows `room/folder: folders it may call`, the lowest first. A
-folder F has one door, F/ROOM_F.h; its other headers are its own. Who calls whom is read from the
-objects, so that nothing is missed but what goes through a pointer.
+A room is divided when rooms.txt has rows `room/folder: folders it may call`, the lowest first. The
+public header of a folder F is F/ROOM_F.h, unless its row names others in parentheses. Who calls whom
+is read from the objects, so that nothing is missed but what goes through a pointer.
 """
 import os
 import re
@@ -11,9 +11,28 @@ from collections.abc import Iterator
 
 CIRCLE_MAX = 8
 ROOMS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "rooms.txt")
+GROUPS = ("mesh", "replica", "values", "flows", "frontends")  # folders of src that hold modules
 Violation = tuple[str, int, str]
 Rows = dict[str, list[str]]
 Calls = dict[str, dict[str, str]]
+
+
+def module_folder(path: str) -> str:
+    """Returns the folder of the module that a path in src belongs to."""
+    parts = path.split("/")
+    return "/".join(parts[:3 if parts[1] in GROUPS else 2])
+
+
+def room_folder(room: str) -> str:
+    """Returns the folder of a module."""
+    return next(filter(os.path.isdir, (f"src/{group}/{room}" for group in GROUPS)), f"src/{room}")
+
+
+def public_headers(folder: str) -> list[str]:
+    """Returns the headers of a folder that other folders may include."""
+    with open(ROOMS, encoding="utf-8") as file:
+        match = re.search(rf"^{folder} \((.*)\):", file.read(), re.MULTILINE)
+    return match[1].split() if match else [folder.replace("/", "_") + ".h"]
 
 
 def read_rows() -> Rows:
@@ -21,7 +40,7 @@ def read_rows() -> Rows:
     rows: Rows = {}
     with open(ROOMS, encoding="utf-8") as file:
         for line in file:
-            match = re.match(r"(\w+)/(\w*):(.*)", line.split("#")[0])
+            match = re.match(r"(\w+)/(\w*)(?: \(.*\))?:(.*)", line.split("#")[0])
             if match:
                 room, folder, below = match.groups()
                 rows[f"{room}/{folder}"] = [f"{room}/{name}" for name in below.split()]
@@ -32,8 +51,8 @@ def read_files(rows: Rows) -> dict[str, str]:
     """The folder of each file of the divided rooms; `room/` is what stands in the room itself."""
     found = {}
     for room in sorted({row.split("/")[0] for row in rows}):
-        for place, _, names in sorted(os.walk(f"src/{room}")):
-            folder = place.removeprefix(f"src/{room}").lstrip("/")
+        for place, _, names in sorted(os.walk(room_folder(room))):
+            folder = place.removeprefix(room_folder(room)).lstrip("/")
             for name in sorted(names):
                 if name.endswith((".c", ".h")):
                     found[f"{place}/{name}"] = f"{room}/{folder}"
@@ -88,15 +107,30 @@ def folder_doors(rows: Rows, files: dict[str, str]) -> Iterator[Violation]:
                 match = re.match(r'\s*#\s*include\s*"([^"]+)"', line)
                 if not match:
                     continue
-                places = (os.path.dirname(path), f"src/{room}")
+                places = (os.path.dirname(path), room_folder(room))
                 headers = [f"{place}/{match[1]}" for place in places]
                 other = next((files[header] for header in headers if header in files), folder)
                 if other == folder:
                     continue
                 if other not in rows.get(folder, []):
                     yield path, number, f"{folder} may not include a header of {other}"
-                elif not line.rstrip().endswith(f'/{other.replace("/", "_")}.h"'):
+                elif os.path.basename(match[1]) not in public_headers(other):
                     yield path, number, f"{match[1]} is a private header of {other}"
+
+
+def private_state(files: dict[str, str]) -> Iterator[Violation]:
+    """Only the folder that defines a subsystem of the node uses its state."""
+    texts = {}
+    for path in files:
+        with open(path, encoding="utf-8") as file:
+            texts[path] = file.read()
+    homes = {name: files[path] for path, text in texts.items()
+             for name in re.findall(r"^const struct node_subsystem node_(\w+)_subsystem", text, re.M)}
+    for path, text in texts.items():
+        for number, line in enumerate(text.split("\n"), 1):
+            for name in re.findall(r"->state\.(\w+)", line):
+                if homes.get(name, files[path]) != files[path]:
+                    yield path, number, f"the state of {name} is private to {homes[name]}"
 
 
 def circles(calls: dict[str, set[str]]) -> Iterator[list[str]]:
@@ -140,4 +174,5 @@ def rules(build: str) -> Iterator[tuple[str, Iterator[Violation]]]:
     calls = read_calls(files, build)
     yield "folder-calls", folder_calls(rows, files, calls)
     yield "folder-doors", folder_doors(rows, files)
+    yield "private-state", private_state(files)
     yield "folder-circles", folder_circles(files, calls)

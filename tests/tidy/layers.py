@@ -5,11 +5,11 @@ import os
 import re
 from collections.abc import Callable, Iterator
 
-from doors import Violation, circles
+from doors import Violation, circles, module_folder
 
 FOLDER_FILES_MAX = 40
-TYPE_NEUTRAL = ("src/node/strong/", "src/node/txn/", "src/node/chunk/")
-# Every other folder of src/edge holds a protocol, so a new one is checked without being listed.
+TYPE_NEUTRAL = ("src/node/paxos/", "src/node/txn/", "src/node/chunk/")
+# Every other folder of src/frontends/edge holds a protocol, so a new one is checked without being listed.
 EDGE_SHARED = ("conn", "http", "text")
 # For each file, the files of the project that it includes, with the line of the directive.
 Includes = dict[str, dict[str, int]]
@@ -21,7 +21,7 @@ def read_includes() -> Includes:
              for path in glob.glob(pattern, recursive=True)]
     includes: Includes = {path: {} for path in sorted(paths)}
     for path, targets in includes.items():
-        places = (os.path.dirname(path), "include", "proto", "/".join(path.split("/")[:2]))
+        places = (os.path.dirname(path), "include", "proto", module_folder(path))
         with open(path, encoding="utf-8") as file:
             for number, line in enumerate(file, 1):
                 if match := re.match(r'\s*#\s*include\s*"([^"]+)"', line):
@@ -89,12 +89,12 @@ def type_neutral(includes: Includes) -> Iterator[Violation]:
 
 
 def protocol_of(path: str) -> str | None:
-    match = re.match(r"src/edge/(\w+)/", path)
+    match = re.match(r"src/frontends/edge/(\w+)/", path)
     return match[1] if match and match[1] not in EDGE_SHARED else None
 
 
 def separate_protocols(includes: Includes) -> Iterator[Violation]:
-    """No protocol of src/edge includes a file of another one, directly or not."""
+    """No protocol of src/frontends/edge includes a file of another one, directly or not."""
     for path, targets in includes.items():
         if own := protocol_of(path):
             for target, line in targets.items():

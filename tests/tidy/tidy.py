@@ -18,6 +18,7 @@ import sys
 
 import doors
 import layers
+from doors import module_folder
 from pages import cited_pages
 
 FILE_LINES_MAX = 600
@@ -70,7 +71,7 @@ class Source:
         parts = path.split("/")
         self.is_source = parts[0] in ("src", "include")
         if parts[0] == "src":
-            self.room = parts[1] if len(parts) > 2 else "main"
+            self.room = os.path.basename(module_folder(path)) if len(parts) > 2 else "main"
         else:
             self.room = None
 
@@ -310,7 +311,7 @@ class Tidy:
             return None
         if source.path.startswith("src/") and any(
                 os.path.exists(os.path.join(place, name))
-                for place in (os.path.dirname(source.path), f"src/{source.room}")):
+                for place in (os.path.dirname(source.path), module_folder(source.path))):
             return None
         if name.endswith(".h") and (name[:-2] in doors or name[:-2] == room):
             return None
@@ -329,7 +330,7 @@ class Tidy:
         folders = {os.path.dirname(s.path) for s in self.product
                    if s.path.endswith(".c") and s.room not in ("main", "client")}
         for folder in sorted(folders):
-            suite = f"tests/unit/{folder.removeprefix('src/')}"
+            suite = "tests/unit" + folder.removeprefix(os.path.dirname(module_folder(folder)))
             if not glob.glob(f"{suite}/*_test.c"):
                 yield folder, 0, f"no tests in {suite}"
 

@@ -8,7 +8,7 @@
  * sends the settings that this peer lacks. It fails unless a majority replies, if all peers can.
  *
  * With cells, one contact in each other subtree of cells does the same for its subtree, as in a
- * listing (bulk/node_span.c), and replies with one merged report. The mesh snapshot is the
+ * listing (scan/node_span.c), and replies with one merged report. The mesh snapshot is the
  * exception: it shows one cell. */
 #include "node_admin_impl.h"
 #include "metadata/node_metadata.h"

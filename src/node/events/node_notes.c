@@ -4,7 +4,7 @@
  *   "__keyspace@0__:cart" gets the message "set", and "__keyevent@0__:set" the message "cart".
  *
  * Keyspace events come from the peers that commit the changes (node_notify.c). A watch of the
- * namespace (watch/node_watch.c) is the source of everything else: of tracking, and of expiry in
+ * namespace (events/node_watch.c) is the source of everything else: of tracking, and of expiry in
  * eventual namespaces. Nothing runs without a subscriber. After a gap, subscribers are
  * disconnected: Redis has no other way to report one. */
 #include "keyname.h"

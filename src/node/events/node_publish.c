@@ -11,7 +11,7 @@
  * A link keeps the order, so what comes through one peer is heard in the order in which it came.
  * Nothing is stored or sent twice. Instead, PUBLISH fails unless a majority has the message, so
  * that the other peers can detect that they have lost it (node_witness.c). In each other cell, one
- * peer forwards the message and does the same there, as in a listing (bulk/node_span.c).
+ * peer forwards the message and does the same there, as in a listing (scan/node_span.c).
  *
  * A script's PUBLISH takes two requests. Before the commit, PUBLISH_CHECK checks for overload and
  * sends no message; PUBLISH_COUNT also counts the subscribers. That count takes the way of a

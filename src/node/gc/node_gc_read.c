@@ -255,7 +255,7 @@ static bool gc_is_young(struct node *node, const struct store_row *row)
 
 /* Reads a dead key that cannot be dropped yet, because no client may ever read it again. The read
  * deletes an expired collection with its chunks, and resolves the lock of a transaction whose
- * coordinator has died (strong/node_strong_round.c). */
+ * coordinator has died (paxos/node_strong_round.c). */
 static void gc_row_read(struct node *node, struct gc_round *round, const struct store_row *row)
 {
     struct op op = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .is_brief = true};

@@ -1,6 +1,6 @@
 /* node_history.h: history as clients see it (docs/internals/history.md): the policies that turn it
- * on, reads at a past time, lists of versions, and their removal. core/node_history.h defines the
- * terms.
+ * on, reads at a past time, lists of versions, and their removal. runtime/node_history.h defines
+ * the terms.
  *
  * All of it is built from scans, which raise the floor of the replicas that answer. A head is
  * final at a time if no version up to that time can still be added to it. */

@@ -1,4 +1,4 @@
-/* node_policies.c: changes, replicates and stores the history policies (core/node_history.h).
+/* node_policies.c: changes, replicates and stores the history policies (runtime/node_history.h).
  *
  *   policy   length u8 | name | stamp | keep_ms | bytes_max | stopped | confirmed | horizon
  *            | lost | held | released | n x (time | bytes) | [read]                 (u64 each)

@@ -7,7 +7,7 @@
  *   disk full     yes    no      no
  *
  * A strong read may need a Paxos round, for which a replica needs the reserve of its full disk. A
- * full disk and a used-up reserve are flags in the peer's gossiped record. core/node_lacking.c
+ * full disk and a used-up reserve are flags in the peer's gossiped record. runtime/node_lacking.c
  * knows which peers are recovering. */
 #include "node_request_impl.h"
 #include "rebalance/node_move.h"

@@ -1,6 +1,6 @@
 /* node_order.c: what requests for keys with one order ask of everybody else
  * (docs/internals/order.md): a name for each change, one owner who runs the rounds, and reads that
- * end in one. The rounds are in strong/node_strong_round.c. */
+ * end in one. The rounds are in paxos/node_strong_round.c. */
 #include "node_request_impl.h"
 #include "txn.h"
 

@@ -4,7 +4,7 @@
  *   FOLLOWING --propose the found tail again--> RECOVERING --propose an empty entry--> LEADING
  *       ^-------------- another tail is found, the layout changes, or a round fails ------'
  *
- * The round is an ordinary one (node/strong), whose only request is the `driver` task. Rounds start
+ * The round is an ordinary one (node/paxos), whose only request is the `driver` task. Rounds start
  * from the timer, so that all requests of a loop iteration share an entry. */
 #include <stdlib.h>
 

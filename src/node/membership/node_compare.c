@@ -1,4 +1,4 @@
-/* node_compare.c: the table of another peer, and who hears what in it is news (core/node_table.c
+/* node_compare.c: the table of another peer, and who hears what in it is news (runtime/node_table.c
  * says how two tables are compared). */
 #include "node_membership_impl.h"
 #include "rebalance/node_move.h"

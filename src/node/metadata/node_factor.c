@@ -2,7 +2,7 @@
  *
  * The namespaces of one class share their partitions, and so their replication factor. An empty
  * namespace moves to another class. A namespace with keys stays, and the factor of its class
- * changes (move/node_resize.c).
+ * changes (rebalance/node_resize.c).
  *
  * The `replicas` of a stored record names the class, by the factor that the class had originally.
  * The class whose number is the cluster's original factor thus has no such name. It holds the

@@ -1,5 +1,6 @@
 /* node_settings.c: the rules for new settings of a namespace, and how they are stored.
- * node_settings_change.c runs the steps of a change, and core/node_space_list.c replicates it. */
+ * node_settings_change.c runs the steps of a change, and runtime/node_space_list.c replicates it.
+ */
 #include "node_metadata_impl.h"
 #include "history/node_history.h"
 #include "rebalance/node_move.h"

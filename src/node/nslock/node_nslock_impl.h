@@ -7,9 +7,8 @@
 
 typedef void node_nslock_start(struct node *node, const struct op *op, ticket asker);
 
-#define NSLOCK_NO_KEYS                                                                             \
-    slice_of("", 1) /* a prefix that no key has: a lock on the settings alone                      \
-                     */
+/* A prefix that no key has: a lock on the settings alone. */
+#define NSLOCK_NO_KEYS slice_of("", 1)
 #define NSLOCK_RENEW_US INSTANT_MS(250)
 #define NSLOCK_LEASE_US INSTANT_S(3)
 #define NSLOCK_KEYS_MAX (4u << 20) /* bytes of keys in one message */

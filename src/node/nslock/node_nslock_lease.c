@@ -4,8 +4,7 @@
 #include <stdlib.h>
 
 #include "files.h"
-#include "node_nslock.h"
-#include "rows.h"
+#include "node_nslock_impl.h"
 #include "txn.h"
 
 #define LEASE_CLEAN_MAX (1u << 18)  /* keys that a member remembers */

@@ -1,4 +1,4 @@
-/* node_strong_impl.h: what the files of node/strong share. node_strong.h defines the terms. */
+/* node_strong_impl.h: what the files of node/paxos share. node_strong.h defines the terms. */
 #ifndef GOSSAMER_NODE_STRONG_IMPL_H
 #define GOSSAMER_NODE_STRONG_IMPL_H
 

@@ -5,7 +5,7 @@
  * write. So whenever the clock's limit is written, it is written once more the way a client's value
  * would be: refused, the disk is full; taken, it has room again. The last outcome is kept in
  * node->is_full and gossiped in this peer's record. Proposers of strong keys refuse new data
- * when too many replicas report a full disk (strong/node_strong_space.c). While the disk is
+ * when too many replicas report a full disk (paxos/node_strong_space.c). While the disk is
  * full, a second probe is written the way a repair would be, to find out if the reserve is used up.
  */
 #include "node_repair_impl.h"

@@ -3,7 +3,7 @@
  *
  *   request  rows r1 r2 r3 ...    validated as a whole before the first is written
  *      |---- TASK_ROW r1: quorum read, decide (node_replace.c), quorum write
- *      |---- TASK_ROW r2: a strong key: one Paxos round decides (strong/node_strong_restore.c)
+ *      |---- TASK_ROW r2: a strong key: one Paxos round decides (paxos/node_strong_restore.c)
  *      |---- TASK_ROW r3: an element of a set or map, once all other rows are durable
  *      '---- all durable: OK, with the rows that were left alone; else the first failure
  *

@@ -1,5 +1,5 @@
 /* node_restore_row.c: restores one row of an archive, as a TASK_ROW of node_restore.c. Misplaced
- * rows (move/node_misplaced.c) use the same task, but are only written. */
+ * rows (rebalance/node_misplaced.c) use the same task, but are only written. */
 #include "node_restore_impl.h"
 #include "rebalance/node_move.h"
 #include "table.h"

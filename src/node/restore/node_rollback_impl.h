@@ -1,4 +1,4 @@
-/* node_rollback_impl.h: what the files of node/rollback share.
+/* node_rollback_impl.h: what the files of node/restore share.
  *
  *   run       One OP_ROLLBACK. It lists the keys that may have changed, and starts a flow for each.
  *   past      The row of a key at the time to which the run returns.

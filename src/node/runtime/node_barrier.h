@@ -1,4 +1,4 @@
-/* node_barrier.h: the state of a reader that waits for barriers (bulk/node_barrier.c). */
+/* node_barrier.h: the state of a reader that waits for barriers (scan/node_barrier.c). */
 #ifndef GOSSAMER_NODE_BARRIER_H
 #define GOSSAMER_NODE_BARRIER_H
 

@@ -1,6 +1,7 @@
 /* node_class.c: which class of replicas a namespace is of, as far as this peer knows
  * (docs/internals/namespaces.md#classes). What is known of classes is part of the layout: a quorum
- * counts peers of one opinion only. Whether everybody has followed a change: move/node_swept.c. */
+ * counts peers of one opinion only. Whether everybody has followed a change:
+ * rebalance/node_swept.c. */
 #include "node_core_impl.h"
 #include "txn.h"
 

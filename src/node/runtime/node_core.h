@@ -79,6 +79,10 @@ bool node_row_is_misplaced(const struct node *node, struct slice row_key);
 
 /* --- node_clock.c */
 
+/* The object as a client would see it now: `object` itself, or a copy of it in scratch. What is
+ * stored keeps the bytes of expired values. */
+const struct crdt_object *node_seen(struct node *node, const struct op *op,
+                                    const struct crdt_object *object);
 /* Takes the wall clock of an event. What it returns is what everything in the node goes by. */
 uint64_t node_clock_take(struct node *node, uint64_t wall_ms);
 /* Returns the time `ms` milliseconds ago, or 0 if that was before 1970. */
@@ -131,17 +135,10 @@ uint64_t node_cell_contact(struct node *node, unsigned bucket);
 /* Replaces that contact, because it has not answered. */
 void node_cell_contact_failed(struct node *node, unsigned bucket);
 
-/* --- node_cover.c */
+/* --- node_owners.c */
 /* Returns whether these peers are a quorum of every partition of a replica class. */
 bool node_list_covers(struct node *node, unsigned class, enum consistency consistency,
                       const uint64_t *peers, unsigned count);
-
-/* --- node_damage.c */
-
-/* The engine refuses a block: nobody knows which rows were in it, and neither scans nor compactions
- * pass it. The driver copies what can be read into a new store (EFFECT_REOPEN), and this peer is in
- * recovery afterwards. False: that did not help, and what is there must do. */
-bool node_store_damaged(struct node *node);
 
 /* --- node_effects.c */
 
@@ -151,13 +148,6 @@ struct slice effects_keep(struct effects *effects, struct slice bytes);
 
 /* Copies an array into the arena. */
 void *effects_copy_items(struct effects *effects, const void *items, size_t size);
-
-/* --- node_expire.c */
-
-/* The object as a client would see it now: `object` itself, or a copy of it in scratch. What is
- * stored keeps the bytes of expired values. */
-const struct crdt_object *node_seen(struct node *node, const struct op *op,
-                                    const struct crdt_object *object);
 
 /* --- node_cache.c */
 
@@ -338,7 +328,7 @@ uint64_t node_any_down(struct node *node);
 bool node_owner_is_up(struct node *node, const struct place_record *record);
 /* Something came from a peer: it does not stand still. */
 void node_peer_heard(struct node *node, uint64_t id8);
-/* Tells whether nothing came since a change waited for it in vain (request/node_forward.c). */
+/* Tells whether nothing came since a change waited for it in vain (kv/node_forward.c). */
 bool node_peer_is_silent(struct node *node, uint64_t id8);
 /* Returns whether this peer, or another one that is alive, reports a full disk. */
 bool node_peer_is_full(struct node *node, uint64_t id8);
@@ -747,6 +737,10 @@ bool node_trail_is_behind(struct node *node, const struct node_task *task);
 
 /* --- node_trust.c */
 
+/* The engine refuses a block: nobody knows which rows were in it, and neither scans nor compactions
+ * pass it. The driver copies what can be read into a new store (EFFECT_REOPEN), and this peer is in
+ * recovery afterwards. False: that did not help, and what is there must do. */
+bool node_store_damaged(struct node *node);
 /* This peer may lack rows of all partitions. */
 void node_lack_all(struct node *node);
 /* The same, and some rows are known to be lost or unreadable. */

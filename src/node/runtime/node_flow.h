@@ -11,7 +11,7 @@ struct node_flow {
     uint32_t mended;        /* rows that we lacked, or had older */
 };
 
-/* The flow now, and as it was at three moments (request/node_pace.c). */
+/* The flow now, and as it was at three moments (kv/node_pace.c). */
 struct node_flows {
     struct node_flow now, marks[2], sample;
 };

@@ -1,5 +1,5 @@
 /* node_layout.c: what the placement list says: of this peer, of a key, of who speaks for a
- * partition. How this peer's own place changes is in move/node_place.c. */
+ * partition. How this peer's own place changes is in rebalance/node_place.c. */
 #include "node_core_impl.h"
 
 #define PLACE_SPARE 10           /* a tenth more records: who is OUT is remembered for longer */

@@ -1,4 +1,4 @@
-/* node_owners.h: the cache of owners in other cells, which request/node_locate.c fills. */
+/* node_owners.h: the cache of owners in other cells, which kv/node_locate.c fills. */
 #ifndef GOSSAMER_NODE_OWNERS_H
 #define GOSSAMER_NODE_OWNERS_H
 

@@ -15,7 +15,7 @@ enum node_poll {
     POLL_COUNT
 };
 
-/* What a peer keeps of another one about changes of keys (watch/node_watch_peer.c). */
+/* What a peer keeps of another one about changes of keys (events/node_watch_peer.c). */
 struct node_watch_peer {
     /* it hears of our rows */
     struct list in_others;
@@ -33,7 +33,7 @@ struct node_watch_peer {
     instant heard;  /* 0: never */
 };
 
-/* Keyspace notifications between this peer and another one (channel/node_notify.c). */
+/* Keyspace notifications between this peer and another one (events/node_notify.c). */
 struct node_notify_peer {
     /* to it */
     struct list in_receivers;

@@ -139,7 +139,7 @@ struct node_read {
     struct blob *head_key; /* ROWS: it is read into `rows`, and then the range from `until` */
 };
 
-/* The request ids from here on belong to the node's own flows (rollback/node_rollback.c). Their
+/* The request ids from here on belong to the node's own flows (restore/node_rollback.c). Their
  * results are not effects, but wait in a list until the end of the step. */
 #define TICKET_OWN (UINT64_C(0xFF) << 56)
 struct node_own_reply {

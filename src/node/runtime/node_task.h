@@ -162,7 +162,7 @@ struct round_reservation {
 
 #define ROUND_RENEWALS 4u /* the lowest tickets; later waiters are back before these are served */
 
-/* The state of a Paxos round (strong/node_strong.h). Each of its tasks is in one of the lists. */
+/* The state of a Paxos round (paxos/node_strong.h). Each of its tasks is in one of the lists. */
 struct task_round {
     struct list waiting; /* for the next version */
     struct list batch;   /* applied to the version that is being proposed */
@@ -233,7 +233,7 @@ struct task_handlers {
     void (*finish)(struct node *node, struct node_task *task, const struct node_outcome *outcome);
 };
 
-/* Why an operation has been repeated (request/node_retry.c, request/node_session.c). */
+/* Why an operation has been repeated (kv/node_retry.c, kv/node_session.c). */
 struct task_retry {
     bool was_unreachable; /* an earlier attempt found no quorum */
     bool is_raised;       /* its session made the read stricter than was asked */

@@ -1,8 +1,8 @@
 /* node_trust.c: how far this peer may go by its own rows. It may lack what it once acknowledged: of
  * all partitions after its store was lost or came back from an earlier time, of a single one when
  * rows of it went without the vote of the other owners. Its copies of such a partition take writes
- * and do not count in reads (move/node_lack.c ends that). Rows may be damaged, sums not counted
- * yet, and what was read before a drop may be of another time. */
+ * and do not count in reads (rebalance/node_lack.c ends that). Rows may be damaged, sums not
+ * counted yet, and what was read before a drop may be of another time. */
 #include "node_core_impl.h"
 
 void node_lack_damaged(struct node *node)
@@ -69,4 +69,26 @@ struct slice node_sloppy_says(struct node *node, uint32_t partition,
 
     sync_ballot_write(sync_ballot(node->sync, partition), &out);
     return writer_done(&out);
+}
+
+/* --- damage the engine itself finds. A row that fails our own checksum has a name and
+ * can be repaired alone (node_quarantine.c); a block that fails the engine's is a hole in the
+ * store. */
+
+bool node_store_damaged(struct node *node)
+{
+    if (node->state.io->damage.is_found)
+        return true;
+    if (node->now >= node->state.io->damage.at + INSTANT_S(STORE_REPLACE_PERIOD_S))
+        node->state.io->damage.count = 0;
+    if (node->state.io->damage.count == STORE_REPLACE_MAX)
+        return false;
+    node->state.io->damage.count++;
+    node->state.io->damage.is_found = true;
+    node->state.io->damage.at = node->now;
+    metric_add(&node->metrics, METRIC_STORE_CORRUPT, 1);
+    metric_add(&node->metrics, METRIC_INCIDENTS, 1);
+    node_trace(node, TRACE_STORE_DAMAGED, 0, 0, 0);
+    node_store_reopen(node);
+    return true;
 }

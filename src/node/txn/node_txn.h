@@ -13,7 +13,7 @@
  *   working copy   This peer's private copy of a key, with the uncommitted changes of scripts.
  *
  * The coordinator sends each message (txn.h) as an ordinary update of one key, and so never calls
- * node/strong. There, node_strong_participant.c handles the message inside a Paxos round, and the
+ * node/paxos. There, node_strong_participant.c handles the message inside a Paxos round, and the
  * proposer calls this module when a lock seems abandoned. */
 #ifndef GOSSAMER_NODE_TXN_H
 #define GOSSAMER_NODE_TXN_H

@@ -15,6 +15,11 @@
 #include "kv/node_request_impl.h"
 #include "scan/node_bulk_impl.h"
 #include "admin/node_admin_impl.h"
+#include "collections/node_collections_impl.h"
+#include "metadata/node_metadata_impl.h"
+#include "nslock/node_nslock.h"
+#include "restore/node_restore_impl.h"
+#include "services/node_service.h"
 #include "node_room.h"
 
 /* Makes a peer lack all partitions, without starting a recovery or a new life. */

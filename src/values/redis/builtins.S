@@ -3,6 +3,6 @@
     .global redis_builtins, redis_builtins_end
     .hidden redis_builtins, redis_builtins_end
 redis_builtins:
-    .incbin "src/redis/builtins.lua"
+    .incbin "src/values/redis/builtins.lua"
 redis_builtins_end:
     .section .note.GNU-stack,"",@progbits
