@@ -5,6 +5,7 @@
  * whole and merged. */
 #include <stdlib.h>
 
+#include "backup.h"
 #include "edge_api_impl.h"
 #include "rows.h"
 #include "txn.h"
@@ -184,18 +185,6 @@ static bool edge_restore_skips(struct slice ns)
            slice_equal(ns, slice_text(LOG_NAMESPACE));
 }
 
-/* A restored record would make the collector delete chunks whose file is restored later. Access
- * keys and certificates are secrets, and are left out like tokens. A restore must not change the
- * audit log, or revive a Consul session. */
-static bool edge_backup_includes(const struct result_item *row)
-{
-    return !slice_equal(row->ns, slice_text(FILES_NAMESPACE)) &&
-           !slice_equal(row->ns, slice_text(SESSIONS_NAMESPACE)) && !edge_restore_skips(row->ns) &&
-           !slice_equal(row->ns, slice_text(RESP_NAMESPACE)) &&
-           !slice_equal(row->ns, slice_text(CERTS_NAMESPACE)) &&
-           !slice_equal(row->ns, slice_text(S3_KEYS_NAMESPACE));
-}
-
 void edge_backup_reply(struct edge_answer *answer, const struct result *result)
 {
     struct edge_out *out = &answer->out;
@@ -210,7 +199,7 @@ void edge_backup_reply(struct edge_answer *answer, const struct result *result)
     if (edge_answer_failure(answer, result))
         return;
     for (uint32_t i = 0; i < result->scan.item_count; i++)
-        count += edge_backup_includes(&result->scan.items[i]);
+        count += backup_includes(result->scan.items[i].ns);
     edge_answer_head(answer, 200);
     edge_answer_route(answer, NULL);
     EDGE_PUT(out, "Content-Type: " ROWS_TYPE "\r\nGossamer-Rows: ");
@@ -236,7 +225,7 @@ void edge_backup_reply(struct edge_answer *answer, const struct result *result)
     room = malloc(size + 1);
     rows = writer_over(room, room ? size : 0);
     for (uint32_t i = 0; room && i < result->scan.item_count; i++)
-        if (edge_backup_includes(&result->scan.items[i]))
+        if (backup_includes(result->scan.items[i].ns))
             row_write(&rows, &(struct row){.ns = result->scan.items[i].ns,
                                            .name = result->scan.items[i].key,
                                            .object = result->scan.items[i].object});
