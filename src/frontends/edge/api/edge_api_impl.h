@@ -103,9 +103,7 @@ enum edge_verdict edge_table_watch(struct edge_call *call);
 void edge_table_watch_reply(struct edge_answer *answer, const struct result *result);
 
 /* --- edge_batch.c */
-/* edge_batch_open writes the beginning of the document, of so many results; edge_batch_reply the
- * result of one operation. */
-void edge_batch_open(struct edge_answer *answer, uint32_t count);
+/* edge_batch_reply writes the result of one operation. */
 void edge_batch_reply(struct edge_answer *answer, const struct result *result);
 
 /* --- handlers: one build (and finish) and one reply per route */
@@ -154,7 +152,6 @@ void edge_crdt_mismatch(struct edge_answer *answer, const struct result *result)
 void edge_list_reply(struct edge_answer *answer, const struct result *result);
 
 enum edge_verdict edge_cluster_members(struct edge_call *call);
-enum edge_verdict edge_cluster_member(struct edge_call *call);
 enum edge_verdict edge_cluster_ring(struct edge_call *call);
 enum edge_verdict edge_cluster_overlay(struct edge_call *call);
 enum edge_verdict edge_cluster_ready(struct edge_call *call);
@@ -163,7 +160,7 @@ enum edge_verdict edge_cluster_drain(struct edge_call *call);
 enum edge_verdict edge_cluster_forget(struct edge_call *call);
 enum edge_verdict edge_cluster_join_body(struct edge_call *call, struct slice body);
 enum edge_verdict edge_cluster_block_body(struct edge_call *call, struct slice body);
-enum edge_verdict edge_jobs(struct edge_call *call);
+enum edge_verdict edge_named(struct edge_call *call);
 enum edge_verdict edge_mesh(struct edge_call *call);
 enum edge_verdict edge_job_cancel(struct edge_call *call);
 enum edge_verdict edge_job_change(struct edge_call *call);
@@ -181,14 +178,9 @@ void edge_preview_reply(struct edge_answer *answer, const struct result *result)
 /* edge_weight_parse reads a decimal number from 0 to 64 in steps of 1/256. */
 bool edge_weight_parse(struct slice text, uint16_t *weight);
 enum edge_verdict edge_weight(struct edge_call *call);
-enum edge_verdict edge_keys_list(struct edge_call *call);
-enum edge_verdict edge_keys_install(struct edge_call *call);
-enum edge_verdict edge_keys_use(struct edge_call *call);
-enum edge_verdict edge_keys_remove(struct edge_call *call);
-enum edge_verdict edge_invite(struct edge_call *call);
+enum edge_verdict edge_keys(struct edge_call *call);
 enum edge_verdict edge_invite_body(struct edge_call *call, struct slice body);
 enum edge_verdict edge_tokens_list(struct edge_call *call);
-enum edge_verdict edge_tokens_add(struct edge_call *call);
 enum edge_verdict edge_tokens_body(struct edge_call *call, struct slice body);
 enum edge_verdict edge_tokens_revoke(struct edge_call *call);
 void edge_tokens_reply(struct edge_answer *answer, const struct result *result);
@@ -211,9 +203,8 @@ void edge_ready_reply(struct edge_answer *answer, const struct result *result);
 void edge_metrics_reply(struct edge_answer *answer, const struct result *result);
 void edge_accepted_reply(struct edge_answer *answer, const struct result *result);
 
-enum edge_verdict edge_snapshot_open(struct edge_call *call);
-enum edge_verdict edge_snapshot_renew(struct edge_call *call);
-enum edge_verdict edge_snapshot_close(struct edge_call *call);
+enum edge_verdict edge_snapshot(struct edge_call *call);
+bool edge_restore_refuse(struct edge_answer *answer, const struct result *result);
 bool edge_snapshot_refuse(struct edge_answer *answer, const struct result *result);
 void edge_snapshot_opened(struct edge_answer *answer, const struct result *result);
 enum edge_verdict edge_backup_page(struct edge_call *call);
@@ -229,7 +220,7 @@ enum edge_verdict edge_space_body(struct edge_call *call, struct slice body);
 uint8_t edge_space_policy(struct slice name);
 void edge_space_reply(struct edge_answer *answer, const struct result *result);
 void edge_space_list_reply(struct edge_answer *answer, const struct result *result);
-void edge_space_delete_reply(struct edge_answer *answer, const struct result *result);
+bool edge_space_refuse(struct edge_answer *answer, const struct result *result);
 
 enum edge_verdict edge_service_list(struct edge_call *call);
 enum edge_verdict edge_service_put(struct edge_call *call);

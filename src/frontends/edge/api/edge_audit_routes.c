@@ -221,7 +221,7 @@ void edge_audit_list_reply(struct edge_answer *answer, const struct result *resu
 {
     const struct result_list *list = &result->list;
     struct slice end = SLICE_NONE;
-    json_t *found = json_object();
+    json_auto_t *found = json_object();
 
     for (uint32_t i = 0; i < list->item_count; i++) {
         struct slice id = list->items[i].key, body = list->items[i].value.body;
@@ -232,5 +232,4 @@ void edge_audit_list_reply(struct edge_answer *answer, const struct result *resu
     }
     edge_audit_recent(answer->edge, found);
     edge_json_reply(answer, 200, result, audit_page(answer->slot, found, end));
-    json_decref(found);
 }

@@ -22,31 +22,19 @@ static bool edge_backup_number(struct slice text, uint64_t *number)
 
 /* --- snapshots */
 
-static enum edge_verdict edge_snapshot(struct edge_call *call)
+enum edge_verdict edge_snapshot(struct edge_call *call)
 {
+    enum edge_method method = call->head->method;
+
+    call->op->snapshot.step = method == EDGE_PUT    ? SNAPSHOT_OPEN
+                              : method == EDGE_POST ? SNAPSHOT_RENEW
+                                                    : SNAPSHOT_CLOSE;
+    if (method == EDGE_PUT)
+        call->op->timeout_ms = OPEN_TIMEOUT_MS;
     if (!edge_backup_number(call->parts[0], &call->op->snapshot.id))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "the ID of a snapshot must be 16 hex digits and not zero");
     return VERDICT_OP;
-}
-
-enum edge_verdict edge_snapshot_open(struct edge_call *call)
-{
-    call->op->snapshot.step = SNAPSHOT_OPEN;
-    call->op->timeout_ms = OPEN_TIMEOUT_MS;
-    return edge_snapshot(call);
-}
-
-enum edge_verdict edge_snapshot_renew(struct edge_call *call)
-{
-    call->op->snapshot.step = SNAPSHOT_RENEW;
-    return edge_snapshot(call);
-}
-
-enum edge_verdict edge_snapshot_close(struct edge_call *call)
-{
-    call->op->snapshot.step = SNAPSHOT_CLOSE;
-    return edge_snapshot(call);
 }
 
 bool edge_snapshot_refuse(struct edge_answer *answer, const struct result *result)
@@ -68,11 +56,9 @@ bool edge_snapshot_refuse(struct edge_answer *answer, const struct result *resul
 
 void edge_snapshot_opened(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body = json_object();
-
-    edge_json_put(body, "snapshot", edge_json_u64(result->revision));
-    edge_json_put(body, "time", edge_json_time(op_time_ms(result->revision)));
-    edge_json_reply(answer, 200, result, body);
+    edge_json_reply(answer, 200, result,
+                    EDGE_JSON({"snapshot", edge_json_u64(result->revision)},
+                              {"time", edge_json_time(op_time_ms(result->revision))}));
 }
 
 /* --- out */
@@ -138,12 +124,12 @@ static bool edge_backup_row(struct edge_call *call)
 
 enum edge_verdict edge_backup_page(struct edge_call *call)
 {
-    int degraded = edge_query_choice(call, "degraded", "false true");
     struct slice ns;
 
     if (edge_query_get(call, "ns", &ns) && !edge_path_ns(call, ns, &call->op->ns))
         return VERDICT_FAULT;
-    if (degraded == -2 || !edge_query_timeout(call))
+    if (!edge_query_flag(call, "degraded", &call->op->scan.is_degraded_only) ||
+        !edge_query_timeout(call))
         return VERDICT_FAULT;
     if (!edge_backup_partition(call))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
@@ -159,7 +145,6 @@ enum edge_verdict edge_backup_page(struct edge_call *call)
         return edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
             "the parameter `snapshot` must be the value that opening one returned");
-    call->op->scan.is_degraded_only = degraded == 1;
     if (call->op->scan.is_degraded_only && (!call->op->scan.is_onward || call->op->scan.is_backup))
         return edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
@@ -192,11 +177,8 @@ void edge_backup_reply(struct edge_answer *answer, const struct result *result)
     size_t size = 0, count = 0;
     uint8_t *room;
 
-    if (result->status == STATUS_NO_HISTORY) {
-        (void)edge_snapshot_refuse(answer, result);
-        return;
-    }
-    if (edge_answer_failure(answer, result))
+    if (result->status == STATUS_NO_HISTORY ? edge_snapshot_refuse(answer, result)
+                                            : edge_answer_failure(answer, result))
         return;
     for (uint32_t i = 0; i < result->scan.item_count; i++)
         count += backup_includes(result->scan.items[i].ns);
@@ -239,19 +221,14 @@ void edge_backup_reply(struct edge_answer *answer, const struct result *result)
 /* --- in */
 
 /* replace=<16 hex digits>, not all zero: one number for all pages of a restore. */
-static bool edge_restore_replace(struct edge_call *call)
+enum edge_verdict edge_restore_page(struct edge_call *call)
 {
     struct slice text;
 
-    return !edge_query_get(call, "replace", &text) ||
-           edge_backup_number(text, &call->op->restore.replace_id);
-}
-
-enum edge_verdict edge_restore_page(struct edge_call *call)
-{
     if (!edge_query_timeout(call))
         return VERDICT_FAULT;
-    if (!edge_restore_replace(call))
+    if (edge_query_get(call, "replace", &text) &&
+        !edge_backup_number(text, &call->op->restore.replace_id))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "the parameter `replace` must be 16 hex digits and not zero");
     return VERDICT_OP;
@@ -288,12 +265,14 @@ enum edge_verdict edge_restore_body(struct edge_call *call, struct slice body)
     return call->slot->limit > 0 ? edge_restore_skip_audit(call, body) : VERDICT_OP;
 }
 
-/* `key` is the NS/KEY that a strong namespace cannot take. */
-static void edge_restore_refuse(struct edge_answer *answer, const struct result *result)
+/* `refused_key` is the NS/KEY that a strong namespace cannot take. */
+bool edge_restore_refuse(struct edge_answer *answer, const struct result *result)
 {
     char name[160];
     struct edge_fault fault;
 
+    if (result->status != STATUS_ONE_ORDER || result->restore.refused_key.size == 0)
+        return edge_answer_failure(answer, result);
     edge_text_copy(name, sizeof name, result->restore.refused_key);
     edge_fault_set(&fault, PROBLEM_ONE_ORDER,
                    "the namespace is strong now, but was not when this key was backed up: ", name,
@@ -301,6 +280,7 @@ static void edge_restore_refuse(struct edge_answer *answer, const struct result 
     edge_fault_hint(&fault, "restore the other namespaces one by one, with --ns",
                     "; restore this one into a cluster where it is not strong", NULL);
     edge_answer_fault(answer, &fault, result);
+    return true;
 }
 
 /* The keys of the rows that differ from the archive and were left alone. */
@@ -314,26 +294,18 @@ static json_t *edge_restore_kept(const struct result *result)
 
         edge_json_put(key, "namespace", edge_json_text(result->restore.items[i].ns));
         edge_json_key(key, slice_of(name.data, strnlen((const char *)name.data, name.size)));
-        (void)json_array_append_new(keys, key);
+        edge_json_add(keys, key);
     }
     return keys;
 }
 
 void edge_restore_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body;
 
-    if (result->status == STATUS_ONE_ORDER && result->restore.refused_key.size > 0) {
-        edge_restore_refuse(answer, result);
-        return;
-    }
-    if (edge_answer_failure(answer, result))
-        return;
-    body = json_object();
-    edge_json_put(body, "rows", json_integer(result->restore.row_count + answer->slot->limit));
-    edge_json_put(body, "unchanged",
-                  json_integer(result->restore.known_count + answer->slot->limit));
-    edge_json_put(body, "kept", json_integer(result->restore.kept_count));
-    edge_json_put(body, "kept_keys", edge_restore_kept(result));
-    edge_json_reply(answer, 200, result, body);
+    edge_json_reply(
+        answer, 200, result,
+        EDGE_JSON({"rows", json_integer(result->restore.row_count + answer->slot->limit)},
+                  {"unchanged", json_integer(result->restore.known_count + answer->slot->limit)},
+                  {"kept", json_integer(result->restore.kept_count)},
+                  {"kept_keys", edge_restore_kept(result)}));
 }

@@ -118,7 +118,6 @@ enum edge_verdict edge_batch(struct edge_call *call)
             call, PROBLEM_BAD_REQUEST,
             "a batch cannot use a session: send the session's requests one by one");
     call->slot->is_batch = true;
-    call->slot->is_http10 = call->head->is_http10;
     call->slot->filter = edge_call_copy(call, call->head->fields[EDGE_FIELD_AUTHORIZATION]);
     return edge_kv_common(call) ? VERDICT_OP : VERDICT_FAULT;
 }
@@ -186,6 +185,17 @@ static enum edge_problem batch_read_all(struct edge_batch *batch, struct edge_co
     return problem;
 }
 
+/* Writes the beginning of the document, which has `count` results. */
+static void batch_open(struct edge_answer *answer, uint32_t count)
+{
+    uint8_t head[12] = {0x81, 0xa7, 'r', 'e', 's', 'u', 'l', 't', 's', 0xdc};
+
+    head[10] = (uint8_t)(count >> 8);
+    head[11] = (uint8_t)count;
+    edge_stream_chunk(answer, answer->slot->wants_msgpack ? slice_of(head, sizeof head)
+                                                          : slice_text("{\"results\":["));
+}
+
 enum edge_step edge_batch_begin(struct edge_conn *conn, struct slice body)
 {
     struct edge_batch *batch = calloc(1, sizeof *batch);
@@ -213,7 +223,7 @@ enum edge_step edge_batch_begin(struct edge_conn *conn, struct slice body)
     edge_conn_answer(conn, conn->number, &answer, 0);
     edge_stream_head(&answer, NULL,
                      batch->wants_msgpack ? "application/msgpack" : "application/json");
-    edge_batch_open(&answer, batch->left);
+    batch_open(&answer, batch->left);
     edge_conn_finish(conn, &answer, false);
     return STEP_AGAIN;
 }
@@ -269,10 +279,8 @@ static const struct batch_verb *batch_verb(struct edge_call *call, json_t *op)
     for (size_t i = 0; i < sizeof BATCH_VERBS / sizeof BATCH_VERBS[0]; i++)
         if (slice_equal(edge_json_field(op, "op"), slice_text(BATCH_VERBS[i].name)))
             verb = &BATCH_VERBS[i];
-    if (!verb) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "`op` must be get, put, delete or crdt");
-        return NULL;
-    }
+    if (!verb)
+        return edge_call_null(call, PROBLEM_BAD_REQUEST, "`op` must be get, put, delete or crdt");
     json_object_foreach(op, name, value)
     {
         if (edge_words_have(verb->fields, slice_text(name)) &&
@@ -506,16 +514,6 @@ enum edge_step edge_batch_step(struct edge_conn *conn)
 /* --- results of the operations of a batch: what the answer to a request of its own
  * says in its status and fields, as an object. */
 
-void edge_batch_open(struct edge_answer *answer, uint32_t count)
-{
-    uint8_t head[12] = {0x81, 0xa7, 'r', 'e', 's', 'u', 'l', 't', 's', 0xdc};
-
-    head[10] = (uint8_t)(count >> 8);
-    head[11] = (uint8_t)count;
-    edge_stream_chunk(answer, answer->slot->wants_msgpack ? slice_of(head, sizeof head)
-                                                          : slice_text("{\"results\":["));
-}
-
 static unsigned batch_status(const struct result *result)
 {
     if (result->status == STATUS_MISSING)
@@ -527,19 +525,15 @@ static unsigned batch_status(const struct result *result)
 
 static json_t *batch_result(const struct result *result)
 {
-    json_t *body = json_object();
+    json_t *body =
+        EDGE_JSON({"status", json_integer(batch_status(result))},
+                  {"context", result->context.size > 0 ? edge_json_text(result->context) : NULL},
+                  {"acks", json_sprintf("%u/%u", result->acks, result->total)});
 
-    edge_json_put(body, "status", json_integer(batch_status(result)));
-    if (result->context.size > 0)
-        edge_json_put(body, "context", edge_json_text(result->context));
-    edge_json_put(body, "acks", json_sprintf("%u/%u", result->acks, result->total));
     if (result->status == STATUS_MISSING)
         return body;
     if (result->kind == OP_GET) {
-        json_t *value = edge_json_value(&result->values[0]);
-
-        (void)json_object_update(body, value);
-        json_decref(value);
+        (void)json_object_update_new(body, edge_json_value(&result->values[0]));
         if (result->value_count > 1)
             edge_json_put(body, "siblings", json_integer(result->value_count));
         return body;

@@ -18,10 +18,7 @@ enum edge_verdict edge_cluster_drain(struct edge_call *call)
 
 enum edge_verdict edge_cluster_ready(struct edge_call *call)
 {
-    struct slice value;
-
-    call->slot->is_verbose =
-        edge_query_get(call, "verbose", &value) && !slice_equal(value, slice_text("false"));
+    (void)edge_page_build(call);
     if (edge_query_choice(call, "exclude", "founding store draining writable quorum seeds") == -2)
         return VERDICT_FAULT;
     (void)edge_query_get(call, "exclude", &call->slot->filter);
@@ -58,14 +55,7 @@ enum edge_verdict edge_cluster_members(struct edge_call *call)
     (void)edge_query_get(call, "state", &call->slot->filter);
     (void)edge_query_get(call, "zone", &call->slot->key);
     edge_cluster_tags(call);
-    call->slot->is_http10 = call->head->is_http10;
     call->slot->is_stream = call->op->feed.is_followed = edge_stream_is_asked(call);
-    return VERDICT_OP;
-}
-
-enum edge_verdict edge_cluster_member(struct edge_call *call)
-{
-    call->slot->filter = edge_call_copy(call, call->parts[0]);
     return VERDICT_OP;
 }
 
@@ -86,12 +76,10 @@ static bool edge_cluster_target(struct edge_call *call)
 
 enum edge_verdict edge_cluster_ring(struct edge_call *call)
 {
-    int verify = edge_query_choice(call, "verify", "false true");
-
-    if (verify == -2 || !edge_cluster_target(call) || !edge_query_timeout(call))
+    if (!edge_query_flag(call, "verify", &call->slot->is_verbose) || !edge_cluster_target(call) ||
+        !edge_query_timeout(call))
         return VERDICT_FAULT;
-    call->op->kv.is_verify = verify == 1;
-    call->slot->is_verbose = verify == 1;
+    call->op->kv.is_verify = call->slot->is_verbose;
     return VERDICT_OP;
 }
 
@@ -110,19 +98,15 @@ static bool edge_cluster_id(struct edge_call *call, struct slice text, struct sl
 enum edge_verdict edge_cluster_forget(struct edge_call *call)
 {
     struct slice confirm;
-    int revoke, force;
 
     if (!edge_query_get(call, "confirm", &confirm) || !slice_equal(confirm, call->parts[0]) ||
         !edge_cluster_id(call, confirm, &call->op->forget.id))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "the path must contain the peer id as 64 hex digits, and the "
                                "parameter `confirm` must repeat that id");
-    revoke = edge_query_choice(call, "revoke", "true false");
-    force = edge_query_choice(call, "force", "true false");
-    if (revoke == -2 || force == -2)
+    if (!edge_query_flag(call, "revoke", &call->op->forget.expels) ||
+        !edge_query_flag(call, "force", &call->op->forget.is_forced))
         return VERDICT_FAULT;
-    call->op->forget.expels = revoke == 0;
-    call->op->forget.is_forced = force == 0;
     return VERDICT_OP;
 }
 
@@ -157,7 +141,7 @@ static bool edge_list_add(struct buffer *list, const json_t *item)
 static enum edge_verdict edge_cluster_list(struct edge_call *call, struct slice body,
                                            const char *name, size_t count_min, struct slice *joined)
 {
-    json_t *json = edge_json_read(call, body);
+    json_auto_t *json = edge_json_read(call, body);
     const json_t *items = json_object_get(json, name);
     struct buffer *list = &call->slot->base.body;
     bool is_good = json_is_array(items) && json_array_size(items) <= SEEDS_MAX &&
@@ -171,12 +155,10 @@ static enum edge_verdict edge_cluster_list(struct edge_call *call, struct slice 
         edge_text_copy(text, sizeof text, slice_text(field));
         (void)edge_call_fault(call, PROBLEM_UNKNOWN_PARAMETER, "unknown field \"", text, "\"");
         edge_fault_hint(call->fault, "the body must be {\"", name, "\":[...]}", NULL);
-        json_decref(json);
         return VERDICT_FAULT;
     }
     for (size_t i = 0; is_good && i < json_array_size(items); i++)
         is_good = edge_list_add(list, json_array_get(items, i));
-    json_decref(json);
     if (!is_good)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "\"", name,
                                "\" must be a list of at most 64 names or addresses");
@@ -187,7 +169,7 @@ static enum edge_verdict edge_cluster_list(struct edge_call *call, struct slice 
 /* {"token":"gossamer_..."}: an invite in op.key. False: the body is another one. */
 static bool edge_cluster_invite(struct edge_call *call, struct slice body)
 {
-    json_t *json = edge_json_read(call, body);
+    json_auto_t *json = edge_json_read(call, body);
     const json_t *token = json_object_get(json, "token");
     struct buffer *text = &call->slot->base.body;
     bool is_invite = json_is_string(token) && json_object_size(json) == 1 &&
@@ -195,7 +177,6 @@ static bool edge_cluster_invite(struct edge_call *call, struct slice body)
                      strncmp(json_string_value(token), "gossamer_", 9) == 0 &&
                      buffer_append(text, json_string_value(token), json_string_length(token));
 
-    json_decref(json);
     if (is_invite)
         call->op->join.seeds = slice_of(text->data, text->size);
     return is_invite;

@@ -4,17 +4,11 @@
 
 const char *edge_rank_name(enum member_rank rank)
 {
-    switch (rank) {
-    case RANK_ALIVE:
-        return "alive";
-    case RANK_SUSPECT:
-        return "suspect";
-    case RANK_DEAD:
-        return "dead";
-    case RANK_LEFT:
-        return "left";
-    }
-    return "unknown";
+    return rank == RANK_ALIVE     ? "alive"
+           : rank == RANK_SUSPECT ? "suspect"
+           : rank == RANK_DEAD    ? "dead"
+           : rank == RANK_LEFT    ? "left"
+                                  : "unknown";
 }
 
 static const char *edge_place_name(unsigned state)
@@ -58,28 +52,25 @@ static json_t *edge_self_listeners(const struct edge *edge)
 void edge_self_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct result_self *self = result->view.self;
-    json_t *body = json_object(), *part;
+    json_t *body = json_object();
 
     edge_json_put(body, "id", edge_json_hex(self->id.bytes, NODE_ID_SIZE));
     edge_json_put(body, "name", edge_json_label(&self->name));
     edge_json_put(body, "version", json_string(answer->edge->config.version));
     edge_json_put(body, "cluster_id", edge_json_hex(self->cluster_id, CLUSTER_ID_SIZE));
     edge_json_put(body, "founding_id",
-                  self->founding_id ? json_sprintf("%016llx", (unsigned long long)self->founding_id)
-                                    : json_null());
+                  self->founding_id ? edge_json_u64(self->founding_id) : json_null());
     edge_json_put(body, "host", edge_json_label(&self->host));
     edge_json_put(body, "zone", edge_json_label(&self->zone));
     edge_json_put(body, "weight", edge_weight_json(self->weight));
-    part = json_object();
-    edge_json_put(part, "advertised", edge_json_address(&self->mesh));
-    edge_json_put(part, "http_port", json_integer(self->http_port));
-    edge_json_put(body, "addresses", part);
-    part = json_object();
-    edge_json_put(part, "keys", edge_json_number(self->keys));
-    edge_json_put(part, "bytes", edge_json_number(self->bytes));
-    edge_json_put(part, "read_only", json_boolean(self->is_read_only));
-    edge_json_put(part, "recovering", json_boolean(self->is_recovering));
-    edge_json_put(body, "store", part);
+    edge_json_put(body, "addresses",
+                  EDGE_JSON({"advertised", edge_json_address(&self->mesh)},
+                            {"http_port", json_integer(self->http_port)}));
+    edge_json_put(body, "store",
+                  EDGE_JSON({"keys", edge_json_number(self->keys)},
+                            {"bytes", edge_json_number(self->bytes)},
+                            {"read_only", json_boolean(self->is_read_only)},
+                            {"recovering", json_boolean(self->is_recovering)}));
     edge_json_put(body, "state", json_string(edge_self_state(self)));
     edge_json_put(body, "place", json_string(edge_place_name(self->place_state)));
     edge_json_put(body, "incarnation", edge_json_number(self->incarnation));
@@ -137,8 +128,7 @@ static json_t *edge_member_json(const struct result_member *member)
     edge_json_put(object, "weight", edge_weight_json(member->weight));
     edge_json_put(object, "tags", edge_tags_json(member->tags));
     edge_json_put(object, "rtt_ms", edge_rtt_json(member->rtt_us));
-    edge_json_put(object, "since",
-                  member->since_ms ? edge_json_time(member->since_ms) : json_null());
+    edge_json_put(object, "since", edge_json_time_or_null(member->since_ms));
     edge_json_put(object, "self", json_boolean(member->is_self));
     edge_json_put(object, "blocked", json_boolean(member->is_blocked));
     edge_json_put(object, "hints", json_integer(member->hints));
@@ -178,7 +168,6 @@ void edge_members_reply(struct edge_answer *answer, const struct result *result)
         edge_stream_event(answer, "member", NULL, edge_member_json(result->view.members));
         return;
     }
-    body = json_object();
     members = json_array();
     totals = json_object();
     for (uint32_t i = 0; i < result->view.member_count; i++) {
@@ -187,18 +176,16 @@ void edge_members_reply(struct edge_answer *answer, const struct result *result)
         if ((unsigned)member->rank <= RANK_LEFT)
             counts[member->rank]++;
         if (edge_member_is_wanted(answer->slot, member))
-            (void)json_array_append_new(members, edge_member_json(member));
+            edge_json_add(members, edge_member_json(member));
     }
     for (unsigned i = RANK_ALIVE; i <= RANK_LEFT; i++)
         edge_json_put(totals, edge_rank_name((enum member_rank)i), json_integer(counts[i]));
-    edge_json_put(body, "members", members);
-    edge_json_put(body, "counts", totals);
-    edge_json_put(body, "digest", edge_json_u64(result->view.digest));
+    body = EDGE_JSON({"members", members}, {"counts", totals},
+                     {"digest", edge_json_u64(result->view.digest)});
     if (result->view.cell_count > 0) { /* there are others, and who is in them only they know */
-        json_t *cells = edge_cells_json(result);
+        json_auto_t *cells = edge_cells_json(result);
 
         edge_json_put(body, "cell", json_incref(json_array_get(cells, 0)));
-        json_decref(cells);
     }
     if (!result->is_more) {
         edge_json_reply(answer, 200, result, body);
@@ -210,23 +197,19 @@ void edge_members_reply(struct edge_answer *answer, const struct result *result)
 
 void edge_rtt_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body = json_object(), *peers = json_array();
+    json_t *peers = json_array();
 
-    edge_json_put(body, "peer", edge_json_label(&answer->edge->config.name));
     for (uint32_t i = 0; i < result->view.member_count; i++) {
         const struct result_member *member = &result->view.members[i];
-        json_t *object;
 
-        if (member->is_self || member->rank > RANK_SUSPECT)
-            continue;
-        object = json_object();
-        edge_json_put(object, "peer", edge_json_label(&member->name));
-        edge_json_put(object, "rtt_ms", edge_rtt_json(member->rtt_us));
-        edge_json_put(object, "deviation_ms", edge_rtt_json(member->rtt_var_us));
-        (void)json_array_append_new(peers, object);
+        if (!member->is_self && member->rank <= RANK_SUSPECT)
+            edge_json_add(peers, EDGE_JSON({"peer", edge_json_label(&member->name)},
+                                           {"rtt_ms", edge_rtt_json(member->rtt_us)},
+                                           {"deviation_ms", edge_rtt_json(member->rtt_var_us)}));
     }
-    edge_json_put(body, "to", peers);
-    edge_json_reply(answer, 200, result, body);
+    edge_json_reply(
+        answer, 200, result,
+        EDGE_JSON({"peer", edge_json_label(&answer->edge->config.name)}, {"to", peers}));
 }
 
 /* A name, an id, or at least 4 hex digits at the start of one. */
@@ -279,34 +262,27 @@ void edge_member_reply(struct edge_answer *answer, const struct result *result)
         found = &result->view.members[i];
         count++;
     }
-    if (count == 1) {
+    if (count == 1)
         edge_json_reply(answer, 200, result, edge_member_json(found));
-    } else if (count > 1) {
+    else if (count > 1)
         edge_member_ambiguous(answer, result);
-    } else {
+    else
         edge_answer_problem(answer, result, PROBLEM_NOT_FOUND, "no member has this name or id",
                             NULL);
-    }
 }
 
 /* --- ring and overlay */
 
 static json_t *edge_owner_json(const struct result_owner *owner, unsigned rank, bool is_verify)
 {
-    json_t *object = json_object();
-
-    edge_json_put(object, "rank", json_integer(rank));
-    edge_json_put(object, "peer", edge_json_label(&owner->name));
-    edge_json_put(object, "id", edge_json_hex(owner->id.bytes, NODE_ID_SIZE));
-    edge_json_put(object, "state", json_string(edge_rank_name(owner->rank)));
-    edge_json_put(object, "base", json_boolean(owner->is_base));
-    edge_json_put(object, "target", json_boolean(owner->is_target));
-    if (is_verify) {
-        edge_json_put(object, "etag", edge_json_etag(owner->etag));
-        edge_json_put(object, "answer", json_string(status_text(owner->answer)));
-    }
-    edge_json_put(object, "hints", json_integer(owner->hints));
-    return object;
+    return EDGE_JSON({"rank", json_integer(rank)}, {"peer", edge_json_label(&owner->name)},
+                     {"id", edge_json_hex(owner->id.bytes, NODE_ID_SIZE)},
+                     {"state", json_string(edge_rank_name(owner->rank))},
+                     {"base", json_boolean(owner->is_base)},
+                     {"target", json_boolean(owner->is_target)},
+                     {"etag", is_verify ? edge_json_etag(owner->etag) : NULL},
+                     {"answer", is_verify ? json_string(status_text(owner->answer)) : NULL},
+                     {"hints", json_integer(owner->hints)});
 }
 
 void edge_ring_reply(struct edge_answer *answer, const struct result *result)
@@ -319,7 +295,7 @@ void edge_ring_reply(struct edge_answer *answer, const struct result *result)
 
         is_agreed = is_agreed && owner->etag == result->lookup.owners[0].etag &&
                     (owner->answer == STATUS_OK || owner->answer == STATUS_MISSING);
-        (void)json_array_append_new(owners, edge_owner_json(owner, i, is_verify));
+        edge_json_add(owners, edge_owner_json(owner, i, is_verify));
     }
     edge_json_put(body, "ns", edge_json_text(answer->slot->ns));
     edge_json_key(body, answer->slot->key);
@@ -333,31 +309,25 @@ void edge_ring_reply(struct edge_answer *answer, const struct result *result)
 
 void edge_overlay_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body, *steps;
+    static const struct edge_refusal refusals[] = {
+        {STATUS_MISSING, PROBLEM_NOT_FOUND, "this peer knows no other live peer to query", NULL},
+        {0}};
+    json_t *steps;
 
-    if (result->status == STATUS_MISSING) {
-        edge_answer_problem(answer, result, PROBLEM_NOT_FOUND,
-                            "this peer knows no other live peer to query", NULL);
+    if (edge_answer_listed(answer, result, refusals))
         return;
-    }
-    if (edge_answer_failure(answer, result))
-        return;
-    body = json_object();
     steps = json_array();
     for (uint32_t i = 0; i < result->overlay.hop_count; i++) {
         const struct result_hop *hop = &result->overlay.hops[i];
-        json_t *step = json_object();
 
-        edge_json_put(step, "id", edge_json_hex(hop->id.bytes, NODE_ID_SIZE));
-        edge_json_put(step, "address", edge_json_address(&hop->address));
-        edge_json_put(step, "prefix_bits", json_integer(hop->prefix));
-        edge_json_put(step, "rtt_ms", edge_rtt_json(hop->rtt_us));
-        edge_json_put(step, "contacts", json_integer(hop->contacts));
-        edge_json_put(step, "answered", json_boolean(hop->is_answered));
-        (void)json_array_append_new(steps, step);
+        edge_json_add(steps, EDGE_JSON({"id", edge_json_hex(hop->id.bytes, NODE_ID_SIZE)},
+                                       {"address", edge_json_address(&hop->address)},
+                                       {"prefix_bits", json_integer(hop->prefix)},
+                                       {"rtt_ms", edge_rtt_json(hop->rtt_us)},
+                                       {"contacts", json_integer(hop->contacts)},
+                                       {"answered", json_boolean(hop->is_answered)}));
     }
-    edge_json_put(body, "steps", steps);
-    edge_json_reply(answer, 200, result, body);
+    edge_json_reply(answer, 200, result, EDGE_JSON({"steps", steps}));
 }
 
 /* What an administrator asked of this peer and it does not do: why, and what to do instead. */
@@ -401,18 +371,14 @@ static bool edge_is_refusal(struct edge_answer *answer, const struct result *res
 
 void edge_accepted_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body;
+    const char *state = result->kind == OP_LEAVE    ? "leaving"
+                        : result->kind == OP_FORGET ? "forgotten"
+                                                    : "joining";
 
     if (edge_is_refusal(answer, result))
         return;
-    if (result->kind == OP_BLOCK || result->kind == OP_DRAIN) {
+    if (result->kind == OP_BLOCK || result->kind == OP_DRAIN)
         edge_answer_no_content(answer, result);
-        return;
-    }
-    body = json_object();
-    edge_json_put(body, "state",
-                  json_string(result->kind == OP_LEAVE    ? "leaving"
-                              : result->kind == OP_FORGET ? "forgotten"
-                                                          : "joining"));
-    edge_json_reply(answer, 202, result, body);
+    else
+        edge_json_reply(answer, 202, result, EDGE_JSON({"state", json_string(state)}));
 }

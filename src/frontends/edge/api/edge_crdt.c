@@ -49,18 +49,16 @@ static enum edge_verdict crdt_op(struct edge_changes *changes)
     op->kv.update = type;
     op->kv.body = read_slice(&in, read_u32(&in));
     call->slot->wanted_type = path.size ? path.data[0] : op->kv.update;
-    if (changes->count != 1 || (path.size && op->kv.returns_value)) {
+    /* The removal of a field takes whatever rows there are of it. */
+    if (changes->count != 1 ||
+        (path.size &&
+         (op->kv.returns_value || (type == UPDATE_REMOVE && path.data[path.size - 1] == 0)))) {
         op->kv.is_multi_row = true;
         op->kv.body = slice_of(list->data, list->size);
         return VERDICT_OP;
     }
     if (path.size == 0)
         return VERDICT_OP;
-    if (op->kv.update == UPDATE_REMOVE && path.data[path.size - 1] == 0) {
-        op->kv.is_multi_row = true; /* a field: whatever rows there are of it */
-        op->kv.body = slice_of(list->data, list->size);
-        return VERDICT_OP;
-    }
     write_slice(&out, op->key);
     write_u8(&out, 0);
     write_slice(&out, path);
@@ -95,8 +93,7 @@ enum edge_verdict edge_crdt_post(struct edge_call *call)
 static enum edge_verdict crdt_body(struct edge_call *call, struct slice body)
 {
     struct edge_changes changes = {.call = call, .list = &call->slot->base.body};
-    json_t *json;
-    bool is_good;
+    json_auto_t *json = NULL;
 
     call->slot->body_size = body.size;
     if (changes.list->size > 0) {
@@ -109,11 +106,7 @@ static enum edge_verdict crdt_body(struct edge_call *call, struct slice body)
     if (body.size == 0 && call->op->kv.update == UPDATE_EXPIRY)
         return VERDICT_OP;
     json = edge_json_read(call, body);
-    if (!json)
-        return VERDICT_FAULT;
-    is_good = edge_crdt_changes(&changes, json);
-    json_decref(json);
-    return is_good ? crdt_op(&changes) : VERDICT_FAULT;
+    return json && edge_crdt_changes(&changes, json) ? crdt_op(&changes) : VERDICT_FAULT;
 }
 
 enum edge_verdict edge_crdt_post_body(struct edge_call *call, struct slice body)
@@ -212,15 +205,11 @@ enum edge_verdict edge_crdt_get(struct edge_call *call)
         !crdt_cursor(call) || !edge_query_at(call))
         return VERDICT_FAULT;
     call->op->condition = 0; /* what is read has no entity tag */
-    if (has_member && (has_field || call->param_count > 1))
-        for (unsigned i = 0; i < call->param_count; i++)
-            if (!slice_equal(call->params[i].name, slice_text("member")) &&
-                !slice_equal(call->params[i].name, slice_text("at")) &&
-                !slice_equal(call->params[i].name, slice_text("consistency")) &&
-                !slice_equal(call->params[i].name, slice_text("timeout")))
-                return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                       "with the parameter `member`, only `at`, `consistency` and "
-                                       "`timeout` are allowed");
+    for (unsigned i = 0; has_member && i < call->param_count; i++)
+        if (!edge_words_have("member at consistency timeout", call->params[i].name))
+            return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                                   "with the parameter `member`, only `at`, `consistency` and "
+                                   "`timeout` are allowed");
     if (has_member && !crdt_place(call, TYPE_SET, member, &call->op->key))
         return VERDICT_FAULT;
     if (has_field && !crdt_place(call, TYPE_MAP, field, &call->op->collection.prefix))

@@ -17,18 +17,16 @@ unsigned edge_type_find(struct slice name)
 /* Appends one change at the present place. */
 static bool edge_crdt_add(struct edge_changes *changes, enum value_type type, struct slice arg)
 {
-    uint8_t head[7];
-    struct writer out = writer_over(head, sizeof head);
+    struct writer out = buffer_writer(changes->list, 7 + changes->place.size + arg.size);
 
     write_u16(&out, (uint16_t)changes->place.size);
-    if (!buffer_append(changes->list, head, 2) ||
-        !buffer_append(changes->list, changes->place.bytes, changes->place.size))
-        return edge_refuse(changes->call->fault, PROBLEM_TOO_LARGE, "the update is too large");
-    out = writer_over(head, sizeof head);
+    write_bytes(&out, changes->place.bytes, changes->place.size);
     write_u8(&out, (uint8_t)type);
     write_u32(&out, (uint32_t)arg.size);
-    if (!buffer_append(changes->list, head, 5) || !buffer_append(changes->list, arg.data, arg.size))
+    write_slice(&out, arg);
+    if (out.is_full)
         return edge_refuse(changes->call->fault, PROBLEM_TOO_LARGE, "the update is too large");
+    changes->list->size += out.size;
     changes->count++;
     return true;
 }
@@ -87,9 +85,8 @@ static json_t *body_only(struct edge_changes *changes, const json_t *update, con
 
     if (value && json_object_size(update) == 1)
         return value;
-    (void)edge_call_fault(changes->call, PROBLEM_BAD_REQUEST, "this type takes {\"", name,
+    return edge_call_null(changes->call, PROBLEM_BAD_REQUEST, "this type takes {\"", name,
                           "\": ...} and nothing else");
-    return NULL;
 }
 
 static bool body_counter(struct edge_changes *changes, const json_t *update)
@@ -188,7 +185,7 @@ static bool body_members(struct edge_changes *changes, const json_t *list, enum 
 /* Changes of one request run side by side: a member cannot be in both lists, which are checked. */
 static bool body_overlaps(const json_t *add, const json_t *remove)
 {
-    json_t *added = json_object();
+    json_auto_t *added = json_object();
     const json_t *item;
     bool is_found = false;
     size_t i;
@@ -196,7 +193,6 @@ static bool body_overlaps(const json_t *add, const json_t *remove)
     json_array_foreach(add, i, item) edge_json_put(added, json_string_value(item), json_true());
     json_array_foreach(remove, i, item) is_found =
         is_found || json_object_get(added, json_string_value(item));
-    json_decref(added);
     return is_found;
 }
 
@@ -204,13 +200,11 @@ static bool body_knows(struct edge_changes *changes, const json_t *update, const
                        const char *second)
 {
     json_t *a = json_object_get(update, first), *b = json_object_get(update, second);
-    char text[80];
 
     if (json_is_object(update) && json_object_size(update) == (size_t)(a != NULL) + (b != NULL))
         return true;
-    edge_text_copy(text, sizeof text, slice_text(first));
     return edge_refuse(changes->call->fault, PROBLEM_UNKNOWN_PARAMETER,
-                       "an update of this type may have only the fields \"", text, "\" and \"",
+                       "an update of this type may have only the fields \"", first, "\" and \"",
                        second, "\"");
 }
 

@@ -19,7 +19,7 @@ static json_t *crdt_values(const struct result *result, unsigned type)
 
     for (uint32_t i = 0; i < result->value_count; i++)
         if (result->values[i].type == type)
-            (void)json_array_append_new(values, edge_json_any(result->values[i].body));
+            edge_json_add(values, edge_json_any(result->values[i].body));
     return values;
 }
 
@@ -42,8 +42,7 @@ static json_t *crdt_members(const struct result *result)
         struct slice path = result->elements[i].path;
 
         if (path.size > 1 && path.data[0] == TYPE_SET)
-            (void)json_array_append_new(members,
-                                        edge_json_text(slice_of(path.data + 1, path.size - 1)));
+            edge_json_add(members, edge_json_text(slice_of(path.data + 1, path.size - 1)));
     }
     return members;
 }
@@ -89,9 +88,8 @@ static void crdt_field(json_t *map, const struct result_element *element)
         memcpy(name, field, size);
         name[size] = 0;
         if (type == TYPE_SET)
-            (void)json_array_append_new(
-                crdt_child(map, name, type),
-                edge_json_text(slice_of(path.data + next + 1, path.size - next - 1)));
+            edge_json_add(crdt_child(map, name, type),
+                          edge_json_text(slice_of(path.data + next + 1, path.size - next - 1)));
         else if (type != TYPE_MAP)
             edge_json_put(map, name, crdt_leaf(element, type));
         if (type != TYPE_MAP)
@@ -166,21 +164,14 @@ static json_t *crdt_value(const struct result *result, unsigned type)
 /* Two types on one key: both are shown, and DELETE ?type= removes one. */
 static void crdt_parts(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body = json_object(), *parts = json_array();
+    json_t *parts = json_array();
 
-    for (unsigned type = 0; type < TYPE_COUNT; type++) {
-        json_t *part;
-
-        if (!(result->types & 1u << type))
-            continue;
-        part = json_object();
-        edge_json_put(part, "type", json_string(edge_type_text(type)));
-        edge_json_put(part, "value", crdt_value(result, type));
-        (void)json_array_append_new(parts, part);
-    }
-    edge_json_put(body, "parts", parts);
-    edge_json_put(body, "context", edge_json_text(result->context));
-    edge_json_reply(answer, 300, result, body);
+    for (unsigned type = 0; type < TYPE_COUNT; type++)
+        if (result->types & 1u << type)
+            edge_json_add(parts, EDGE_JSON({"type", json_string(edge_type_text(type))},
+                                           {"value", crdt_value(result, type)}));
+    edge_json_reply(answer, 300, result,
+                    EDGE_JSON({"parts", parts}, {"context", edge_json_text(result->context)}));
 }
 
 /* Where a key that holds other types than were asked for is read and changed. */
@@ -252,13 +243,10 @@ void edge_crdt_mismatch(struct edge_answer *answer, const struct result *result)
 /* ?field=: what the one field holds. */
 static void crdt_one_field(struct edge_answer *answer, const struct result *result, json_t *body)
 {
-    json_t *map = crdt_fields(result);
-    char name[KEY_SIZE_MAX + 1];
-    json_t *value;
+    json_auto_t *map = crdt_fields(result);
+    struct slice name = answer->slot->filter;
+    json_t *value = json_object_getn(map, (const char *)name.data, name.size);
 
-    memcpy(name, answer->slot->filter.data, answer->slot->filter.size);
-    name[answer->slot->filter.size] = 0;
-    value = json_object_get(map, name);
     if (value) {
         edge_json_put(body, "value", json_incref(value));
         edge_json_put(body, "context", edge_json_text(result->context));
@@ -268,7 +256,6 @@ static void crdt_one_field(struct edge_answer *answer, const struct result *resu
         json_decref(body);
         edge_answer_problem(answer, result, PROBLEM_NOT_FOUND, "the map has no such field", NULL);
     }
-    json_decref(map);
 }
 
 /* ?member=: whether it is there. */
@@ -277,11 +264,10 @@ static void crdt_one_member(struct edge_answer *answer, const struct result *res
 {
     struct slice context =
         read->is_missing ? slice_of(read->context, read->context_size) : result->context;
-    json_t *body = json_object();
 
-    edge_json_put(body, "present", json_boolean(!read->is_missing));
-    edge_json_put(body, "context", edge_json_text(context));
-    edge_json_reply(answer, 200, result, body);
+    edge_json_reply(answer, 200, result,
+                    EDGE_JSON({"present", json_boolean(!read->is_missing)},
+                              {"context", edge_json_text(context)}));
 }
 
 /* What Redis clients keep: whole, and read-only. */
@@ -389,15 +375,8 @@ void edge_crdt_reply_read(struct edge_answer *answer, const struct result *resul
 
 void edge_crdt_reply_write(struct edge_answer *answer, const struct result *result)
 {
-    if (edge_fence_refuses(answer))
-        return;
-    if (result->status == STATUS_TYPE) {
-        edge_crdt_mismatch(answer, result);
-        return;
-    }
-    if (result->status != STATUS_OK || !answer->slot->is_echo || result->types == 0) {
+    if (result->status != STATUS_OK || !answer->slot->is_echo || result->types == 0)
         edge_kv_reply_write(answer, result);
-        return;
-    }
-    crdt_answer(answer, result);
+    else if (!edge_fence_refuses(answer))
+        crdt_answer(answer, result);
 }

@@ -4,10 +4,7 @@
 
 static json_t *debug_body(const struct edge_answer *answer)
 {
-    json_t *body = json_object();
-
-    edge_json_put(body, "peer", edge_json_label(&answer->edge->config.name));
-    return body;
+    return EDGE_JSON({"peer", edge_json_label(&answer->edge->config.name)});
 }
 
 void edge_debug_keys_reply(struct edge_answer *answer, const struct result *result)
@@ -24,10 +21,8 @@ void edge_debug_keys_reply(struct edge_answer *answer, const struct result *resu
 void edge_debug_gossip_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct result_gossip *gossip = result->gossip;
-    json_t *body, *totals;
+    json_t *body = debug_body(answer);
 
-    body = debug_body(answer);
-    totals = json_object();
     edge_json_put(body, "incarnation", edge_json_number(gossip->incarnation));
     edge_json_put(body, "digest", edge_json_u64(gossip->digest));
     edge_json_put(body, "health", json_integer(gossip->health));
@@ -41,13 +36,13 @@ void edge_debug_gossip_reply(struct edge_answer *answer, const struct result *re
     edge_json_put(body, "probes_open", json_integer(gossip->probes));
     edge_json_put(body, "seeds", json_integer(gossip->seeds));
     edge_json_put(body, "seeds_silent", json_integer(gossip->seeds_silent));
-    edge_json_put(totals, "suspicions", edge_json_number(gossip->suspicions));
-    edge_json_put(totals, "refutations", edge_json_number(gossip->refutations));
-    edge_json_put(totals, "messages_in", edge_json_number(gossip->messages_in));
-    edge_json_put(totals, "messages_out", edge_json_number(gossip->messages_out));
-    edge_json_put(totals, "bytes_in", edge_json_number(gossip->bytes_in));
-    edge_json_put(totals, "bytes_out", edge_json_number(gossip->bytes_out));
-    edge_json_put(body, "totals", totals);
+    edge_json_put(body, "totals",
+                  EDGE_JSON({"suspicions", edge_json_number(gossip->suspicions)},
+                            {"refutations", edge_json_number(gossip->refutations)},
+                            {"messages_in", edge_json_number(gossip->messages_in)},
+                            {"messages_out", edge_json_number(gossip->messages_out)},
+                            {"bytes_in", edge_json_number(gossip->bytes_in)},
+                            {"bytes_out", edge_json_number(gossip->bytes_out)}));
     edge_json_reply(answer, 200, result, body);
 }
 
@@ -77,7 +72,7 @@ static void debug_client(void *visitor, const struct edge_client *client)
     edge_json_put(shown, "open", json_integer(client->open));
     edge_json_put(shown, "unread", edge_json_number(client->unread));
     edge_json_put(shown, "unsent", edge_json_number(client->unsent));
-    (void)json_array_append_new(clients->list, shown);
+    edge_json_add(clients->list, shown);
 }
 
 void edge_debug_clients_reply(struct edge_answer *answer, const struct result *result)

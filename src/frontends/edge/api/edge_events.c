@@ -81,7 +81,6 @@ enum edge_verdict edge_events(struct edge_call *call)
 {
     if (!events_topics(call))
         return VERDICT_FAULT;
-    call->slot->is_http10 = call->head->is_http10;
     call->slot->is_stream = call->op->feed.is_followed = edge_stream_is_asked(call);
     return VERDICT_OP;
 }
@@ -100,7 +99,6 @@ static const char *event_name(enum trace_code code, char name[64])
 static json_t *event_json(const struct result_event *event)
 {
     static const char *const levels[] = {"error", "warn", "info"};
-    json_t *object = json_object();
     char text[512], name[64];
     size_t size;
 
@@ -109,35 +107,33 @@ static json_t *event_json(const struct result_event *event)
     if (event->folded > 0)
         (void)snprintf(text + size, sizeof text - size, " (and %u similar events before it)",
                        event->folded);
-    edge_json_put(object, "at", edge_json_time(event->wall_ms));
-    edge_json_put(object, "event", json_string(event_name(event->code, name)));
-    edge_json_put(object, "topic", json_string(topic_names[event_topic(event->code)]));
-    edge_json_put(object, "level", json_string(levels[trace_level_of(event->code) % 3u]));
-    edge_json_put(object, "text", json_string(text));
-    edge_json_put(object, "count", json_integer((json_int_t)event->folded + 1));
-    return object;
+    return EDGE_JSON({"at", edge_json_time(event->wall_ms)},
+                     {"event", json_string(event_name(event->code, name))},
+                     {"topic", json_string(topic_names[event_topic(event->code)])},
+                     {"level", json_string(levels[trace_level_of(event->code) % 3u])},
+                     {"text", json_string(text)},
+                     {"count", json_integer((json_int_t)event->folded + 1)});
 }
 
 void edge_events_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body, *events;
+    json_t *events = result->is_more ? NULL : json_array();
     char name[64];
 
-    if (result->is_more) {
-        if (!answer->slot->is_begun)
-            edge_stream_begin(answer, result);
-        for (uint32_t i = 0; i < result->events.count; i++)
-            if (event_is_wanted(answer, &result->events.items[i]))
-                edge_stream_event(answer, event_name(result->events.items[i].code, name), NULL,
-                                  event_json(&result->events.items[i]));
-        return;
+    if (result->is_more && !answer->slot->is_begun)
+        edge_stream_begin(answer, result);
+    for (uint32_t i = 0; i < result->events.count; i++) {
+        const struct result_event *event = &result->events.items[i];
+
+        if (!event_is_wanted(answer, event))
+            continue;
+        if (result->is_more)
+            edge_stream_event(answer, event_name(event->code, name), NULL, event_json(event));
+        else
+            edge_json_add(events, event_json(event));
     }
-    body = json_object();
-    events = json_array();
-    for (uint32_t i = 0; i < result->events.count; i++)
-        if (event_is_wanted(answer, &result->events.items[i]))
-            (void)json_array_append_new(events, event_json(&result->events.items[i]));
-    edge_json_put(body, "peer", edge_json_label(&answer->edge->config.name));
-    edge_json_put(body, "events", events);
-    edge_json_reply(answer, 200, result, body);
+    if (!result->is_more)
+        edge_json_reply(
+            answer, 200, result,
+            EDGE_JSON({"peer", edge_json_label(&answer->edge->config.name)}, {"events", events}));
 }

@@ -36,17 +36,14 @@ static struct files_request *files_open(struct edge_call *call, enum op_kind kin
     struct files_request *request;
 
     edge_kv_kind(call, kind);
-    if (!edge_path_ns(call, call->parts[0], &slot->ns) ||
-        (has_path && (!edge_path_key(call, call->parts[1], &slot->key) ||
-                      !edge_file_is_path(call->fault, slot->key))))
+    if (!edge_call_ns(call) || (has_path && (!edge_path_key(call, call->parts[1], &slot->key) ||
+                                             !edge_file_is_path(call->fault, slot->key))))
         return NULL;
-    call->op->ns = slot->ns; /* for the check of the token */
-    call->op->key = slot->key;
+    call->op->key = slot->key; /* for the check of the token */
+
     request = calloc(1, sizeof *request);
-    if (!request) {
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
-        return NULL;
-    }
+    if (!request)
+        return edge_call_null(call, PROBLEM_OVERLOADED, "out of memory for the request");
     request->edge = call->edge;
     request->transfer.close = files_close;
     (void)edge_call_transfer(call, &request->transfer);
@@ -101,14 +98,11 @@ static json_t *files_name(struct slice path)
 
 static json_t *files_json(struct slice path, const struct file_info *info)
 {
-    json_t *file = json_object();
     char etag[FILE_ETAG_SIZE];
 
-    edge_json_put(file, "path", files_name(path));
-    edge_json_put(file, "size", edge_json_number(info->size));
-    edge_json_put(file, "etag", json_string(file_etag(info, etag)));
-    edge_json_put(file, "modified", edge_json_time(info->modified_ms));
-    return file;
+    return EDGE_JSON({"path", files_name(path)}, {"size", edge_json_number(info->size)},
+                     {"etag", json_string(file_etag(info, etag))},
+                     {"modified", edge_json_time(info->modified_ms)});
 }
 
 /* --- PUT */
@@ -234,9 +228,8 @@ enum edge_verdict edge_files_delete(struct edge_call *call)
 
 void edge_files_delete_reply(struct edge_answer *answer, const struct result *result)
 {
-    if (files_refuse(answer))
-        return;
-    edge_answer_no_content(answer, result);
+    if (!files_refuse(answer))
+        edge_answer_no_content(answer, result);
 }
 
 /* --- GET */
@@ -289,8 +282,8 @@ static void list_visit(void *context, struct slice path, const struct file_info 
 {
     struct files_request *request = context;
 
-    (void)json_array_append_new(info ? request->files : request->prefixes,
-                                info ? files_json(path, info) : files_name(path));
+    edge_json_add(info ? request->files : request->prefixes,
+                  info ? files_json(path, info) : files_name(path));
 }
 
 /* Reads a parameter that is a path or a part of one, and may be empty. */

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "edge_crdt.h"
-#include "edge_txn.h"
 
 #define VERSIONS_DEFAULT 100u
 
@@ -41,7 +40,7 @@ static json_t *history_version(const struct result_version *version)
     if (version->writer)
         edge_json_put(object, "token_id", json_sprintf("%08" PRIx32, version->writer));
     if (version->id.actor)
-        edge_json_put(object, "revision", edge_txn_revision(version->id.actor));
+        edge_json_put(object, "revision", edge_json_decimal(version->id.actor));
     if (value->is_tombstone)
         return object;
     edge_json_put(object, "type", json_string(edge_type_text(value->type)));
@@ -59,14 +58,14 @@ static json_t *history_version(const struct result_version *version)
 void edge_history_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct dot *next = &result->versions.next;
-    json_t *body = json_object(), *versions;
+    json_t *versions = json_array();
 
-    edge_json_put(body, "versions", versions = json_array());
     for (uint32_t i = 0; i < result->versions.count; i++)
-        (void)json_array_append_new(versions, history_version(&result->versions.items[i]));
-    edge_json_put(body, "next",
-                  next->actor || next->stamp ? edge_json_version(*next) : json_null());
-    edge_json_reply(answer, 200, result, body);
+        edge_json_add(versions, history_version(&result->versions.items[i]));
+    edge_json_reply(
+        answer, 200, result,
+        EDGE_JSON({"versions", versions},
+                  {"next", next->actor || next->stamp ? edge_json_version(*next) : json_null()}));
 }
 
 /* --- DELETE. Any key may be a large file, or may have been one, whose chunks must go too. */

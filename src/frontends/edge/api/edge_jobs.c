@@ -7,7 +7,7 @@
 
 /* --- jobs */
 
-enum edge_verdict edge_jobs(struct edge_call *call)
+enum edge_verdict edge_named(struct edge_call *call)
 {
     call->slot->filter = edge_call_copy(call, call->parts[0]); /* empty: all */
     return VERDICT_OP;
@@ -27,7 +27,7 @@ static const char *job_kind_name(enum job_kind kind)
 /* A job is named by its kind and its peer, which becomes the op's key. JOB_KINDS: by neither. */
 static enum job_kind job_named(struct edge_call *call)
 {
-    struct slice id = call->slot->filter;
+    struct slice id = call->slot->filter = edge_call_copy(call, call->parts[0]);
 
     for (unsigned kind = 0; kind < JOB_KINDS; kind++) {
         struct slice name = slice_text(job_kind_name((enum job_kind)kind));
@@ -42,7 +42,6 @@ static enum job_kind job_named(struct edge_call *call)
 
 enum edge_verdict edge_job_cancel(struct edge_call *call)
 {
-    enum edge_verdict verdict = edge_jobs(call);
     enum job_kind kind = job_named(call);
 
     if (kind == JOB_MOVE)
@@ -56,13 +55,12 @@ enum edge_verdict edge_job_cancel(struct edge_call *call)
     call->op->jobs.cancels_deletion = kind == JOB_DELETE;
     call->op->jobs.cancels_rollback = kind == JOB_ROLLBACK;
     call->op->jobs.cancels_resize = kind == JOB_REPLICAS;
-    return verdict;
+    return VERDICT_OP;
 }
 
 /* Who leaves gives: others take, each at its own pace. */
 enum edge_verdict edge_job_change(struct edge_call *call)
 {
-    enum edge_verdict verdict = edge_jobs(call);
     enum job_kind kind = job_named(call);
 
     if (kind == JOB_KINDS)
@@ -80,13 +78,13 @@ enum edge_verdict edge_job_change(struct edge_call *call)
             "a transfer cannot be paused at the sending peer: pause it at the receivers");
     call->op->jobs.order = kind == JOB_DELETE ? JOB_DELETION_RUNS : JOB_MOVES_RUN;
     call->op->jobs.needed_kind = kind == JOB_DELETE ? 0 : (uint8_t)(1 + kind);
-    return verdict;
+    return VERDICT_OP;
 }
 
 /* {"state":"paused"} or "running". */
 enum edge_verdict edge_job_change_body(struct edge_call *call, struct slice body)
 {
-    json_t *json = edge_json_read(call, body);
+    json_auto_t *json = edge_json_read(call, body);
     const char *state = json_string_value(json_object_get(json, "state"));
     bool is_paused = state && strcmp(state, "paused") == 0;
     bool is_good =
@@ -94,7 +92,6 @@ enum edge_verdict edge_job_change_body(struct edge_call *call, struct slice body
 
     if (!json)
         return VERDICT_FAULT;
-    json_decref(json);
     if (!is_good)
         return edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
@@ -123,7 +120,7 @@ static json_t *job_json(const struct result_job *job)
     static const char *const states[] = {
         [JOB_RUNNING] = "running", [JOB_WAITING] = "waiting", [JOB_PAUSED] = "paused",
         [JOB_DONE] = "done",       [JOB_FAILED] = "failed",   [JOB_CANCELLED] = "cancelled"};
-    json_t *object = json_object(), *partitions = json_object();
+    json_t *object = json_object();
     uint64_t left = job->total > job->done ? job->total - job->done : 0;
     /* With all bytes copied and partitions unfinished, the job waits for another peer. */
     bool has_eta = job->total && job->rate && (left > 0 || job->parts_done == job->parts_total);
@@ -131,8 +128,7 @@ static json_t *job_json(const struct result_job *job)
         job->kind == JOB_DELETE || job->kind == JOB_ROLLBACK || job->kind == JOB_MOVE;
     char id[JOB_ID_SIZE];
 
-    job_id(job, id);
-    edge_json_put(object, "id", json_string(id));
+    edge_json_put(object, "id", json_string(job_id(job, id)));
     edge_json_put(object, "kind", json_string(job_kind_name(job->kind)));
     edge_json_put(object, "state", json_string(states[job->state]));
     edge_json_put(object, "peer", edge_json_label(&job->name));
@@ -143,16 +139,14 @@ static json_t *job_json(const struct result_job *job)
     edge_json_put(object, "rate", edge_json_number(job->rate));
     edge_json_put(object, "eta_s", has_eta ? edge_json_number(left / job->rate) : json_null());
     edge_json_put(object, "running_s", edge_json_number(job->since_s));
-    if (counts_keys) {
+    if (counts_keys)
         edge_json_put(object, "prefix", edge_json_text(job->about));
-        if (job->rollback)
-            edge_rollback_describe(object, job->rollback);
-        json_decref(partitions);
-        return object;
-    }
-    edge_json_put(partitions, "done", json_integer(job->parts_done));
-    edge_json_put(partitions, "total", json_integer(job->parts_total));
-    edge_json_put(object, "partitions", partitions);
+    else
+        edge_json_put(object, "partitions",
+                      EDGE_JSON({"done", json_integer(job->parts_done)},
+                                {"total", json_integer(job->parts_total)}));
+    if (counts_keys && job->rollback)
+        edge_rollback_describe(object, job->rollback);
     return object;
 }
 
@@ -174,7 +168,8 @@ static void jobs_refuse_stalled(struct edge_answer *answer, const struct result 
 void edge_jobs_reply(struct edge_answer *answer, const struct result *result)
 {
     struct slice wanted = answer->slot->filter;
-    json_t *body, *jobs;
+    json_auto_t *jobs = json_array();
+    char id[JOB_ID_SIZE];
 
     if (result->status == STATUS_UNREACHABLE) {
         jobs_refuse_stalled(answer, result);
@@ -182,36 +177,23 @@ void edge_jobs_reply(struct edge_answer *answer, const struct result *result)
     }
     if (edge_answer_failure(answer, result))
         return;
-    jobs = json_array();
-    for (uint32_t i = 0; i < result->jobs.count; i++) {
-        json_t *job = job_json(&result->jobs.items[i]);
-
-        if (!wanted.size ||
-            slice_equal(wanted, slice_text(json_string_value(json_object_get(job, "id")))))
-            (void)json_array_append_new(jobs, job);
-        else
-            json_decref(job);
-    }
-    if (wanted.size && json_array_size(jobs) == 0) {
-        struct edge_fault fault;
-
-        json_decref(jobs);
-        edge_fault_set(
-            &fault, PROBLEM_NOT_FOUND, "no such job is running",
-            result->is_one_cell ? " in this peer's cell; ask the peer that started it" : "", NULL);
-        edge_answer_fault(answer, &fault, result);
-        return;
-    }
-    body = wanted.size ? json_incref(json_array_get(jobs, 0)) : json_object();
-    if (wanted.size) {
-        json_decref(jobs);
-    } else {
-        edge_json_put(body, "jobs", jobs);
-        edge_json_put(body, "peers_silent", json_integer(result->silent_count));
-        if (result->is_one_cell)
-            edge_json_put(body, "one_cell", json_true());
-    }
-    edge_json_reply(answer, 200, result, body);
+    for (uint32_t i = 0; i < result->jobs.count; i++)
+        if (!wanted.size || slice_equal(wanted, slice_text(job_id(&result->jobs.items[i], id))))
+            edge_json_add(jobs, job_json(&result->jobs.items[i]));
+    if (!wanted.size)
+        edge_json_reply(answer, 200, result,
+                        EDGE_JSON({"jobs", json_incref(jobs)},
+                                  {"peers_silent", json_integer(result->silent_count)},
+                                  {"one_cell", result->is_one_cell ? json_true() : NULL}));
+    else if (json_array_size(jobs) > 0)
+        edge_json_reply(answer, 200, result, json_incref(json_array_get(jobs, 0)));
+    else
+        edge_answer_problem(
+            answer, result, PROBLEM_NOT_FOUND,
+            result->is_one_cell
+                ? "no such job is running in this peer's cell; ask the peer that started it"
+                : "no such job is running",
+            NULL);
 }
 
 void edge_job_reply(struct edge_answer *answer, const struct result *result)
@@ -224,9 +206,8 @@ void edge_job_reply(struct edge_answer *answer, const struct result *result)
     }
     edge_answer_head(answer, 202);
     edge_answer_route(answer, result);
-    EDGE_PUT(&answer->out, "Location: /v1/jobs/");
-    edge_put_slice(&answer->out, slice_text(job_id(&result->jobs.items[0], id)));
-    EDGE_PUT(&answer->out, "\r\n");
+    edge_put_header(&answer->out, "Location: /v1/jobs/",
+                    slice_text(job_id(result->jobs.items, id)));
     edge_answer_no_store(answer);
     edge_answer_json(answer, job_json(&result->jobs.items[0]));
 }
@@ -292,7 +273,7 @@ bool edge_weight_parse(struct slice text, uint16_t *weight)
 /* {"weight": 1.5}: from 0 to 64 in steps of 1/256. */
 enum edge_verdict edge_weight_body(struct edge_call *call, struct slice body)
 {
-    json_t *json = edge_json_read(call, body);
+    json_auto_t *json = edge_json_read(call, body);
     const json_t *value = json_object_get(json, "weight");
     char *text = json_is_number(value) ? json_dumps(value, JSON_ENCODE_ANY) : NULL;
     bool is_good = text && json_object_size(json) == 1 &&
@@ -301,7 +282,6 @@ enum edge_verdict edge_weight_body(struct edge_call *call, struct slice body)
     free(text);
     if (!json)
         return VERDICT_FAULT;
-    json_decref(json);
     if (is_good)
         return VERDICT_OP;
     return edge_call_fault(

@@ -4,55 +4,33 @@
 
 #define NAMED_MAX 8 /* peers named in a refusal; the others are counted */
 
-/* An id of four hex digits in the path, and whether the step is forced. */
-static enum edge_verdict keys_step(struct edge_call *call, enum key_step step)
+/* The method selects the step. Using or removing a key needs its id of four hex digits. */
+enum edge_verdict edge_keys(struct edge_call *call)
 {
+    enum edge_method method = call->head->method;
     uint64_t id;
-    int force = 0;
 
-    call->op->keys.step = step;
-    if (step == KEY_LIST || step == KEY_INSTALL)
+    call->op->keys.step = method == EDGE_POST     ? KEY_INSTALL
+                          : method == EDGE_PUT    ? KEY_USE
+                          : method == EDGE_DELETE ? KEY_REMOVE
+                                                  : KEY_LIST;
+    if (method != EDGE_PUT && method != EDGE_DELETE)
         return VERDICT_OP;
-    force = edge_query_choice(call, "force", "false true");
-    if (force == -2)
+    if (!edge_query_flag(call, "force", &call->op->keys.is_forced))
         return VERDICT_FAULT;
     if (!text_hex(call->parts[0], 4, &id))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "the id of an encryption key must be four hex digits, as shown "
                                "by `GET /v1/cluster/keys`");
     call->op->keys.id = (uint16_t)id;
-    call->op->keys.is_forced = force == 1;
     return VERDICT_OP;
-}
-
-enum edge_verdict edge_keys_list(struct edge_call *call)
-{
-    return keys_step(call, KEY_LIST);
-}
-
-enum edge_verdict edge_keys_install(struct edge_call *call)
-{
-    return keys_step(call, KEY_INSTALL);
-}
-
-enum edge_verdict edge_keys_use(struct edge_call *call)
-{
-    return keys_step(call, KEY_USE);
-}
-
-enum edge_verdict edge_keys_remove(struct edge_call *call)
-{
-    return keys_step(call, KEY_REMOVE);
 }
 
 /* --- answers */
 
 static json_t *key_id_json(uint16_t id)
 {
-    char text[8];
-
-    (void)snprintf(text, sizeof text, "%04x", id);
-    return json_string(text);
+    return json_sprintf("%04x", id);
 }
 
 static const char *ack_name(enum key_ack ack)
@@ -115,7 +93,7 @@ static void keys_refuse(struct edge_answer *answer, const struct result *result)
 
 void edge_keys_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body, *keys, *members;
+    json_t *keys, *members;
 
     if (result->status != STATUS_OK && result->keys.member_count == 0) {
         edge_answer_refuse(answer, result);
@@ -125,44 +103,29 @@ void edge_keys_reply(struct edge_answer *answer, const struct result *result)
         keys_refuse(answer, result);
         return;
     }
-    body = json_object(), keys = json_array(), members = json_array();
-    for (unsigned i = 0; i < result->keys.count; i++) {
-        json_t *key = json_object();
-
-        edge_json_put(key, "id", key_id_json(result->keys.ids[i]));
-        edge_json_put(key, "primary", json_boolean(i == 0));
-        (void)json_array_append_new(keys, key);
-    }
-    for (uint32_t i = 0; i < result->keys.member_count; i++) {
-        json_t *member = json_object();
-
-        edge_json_put(member, "name", edge_json_label(&result->keys.members[i].name));
-        edge_json_put(member, "id", edge_json_u64(result->keys.members[i].id8));
-        edge_json_put(member, "state", json_string(ack_name(result->keys.members[i].ack)));
-        (void)json_array_append_new(members, member);
-    }
-    edge_json_put(body, "keys", keys);
-    edge_json_put(body, "members", members);
-    edge_json_put(body, "cells", edge_cells_json(result));
-    edge_json_put(body, "complete", json_boolean(keys_missing(result) == 0));
-    if (result->keys.changed)
-        edge_json_put(body, "changed", key_id_json(result->keys.changed));
-    edge_json_reply(answer, 200, result, body);
+    keys = json_array();
+    members = json_array();
+    for (unsigned i = 0; i < result->keys.count; i++)
+        edge_json_add(keys, EDGE_JSON({"id", key_id_json(result->keys.ids[i])},
+                                      {"primary", json_boolean(i == 0)}));
+    for (uint32_t i = 0; i < result->keys.member_count; i++)
+        edge_json_add(members,
+                      EDGE_JSON({"name", edge_json_label(&result->keys.members[i].name)},
+                                {"id", edge_json_u64(result->keys.members[i].id8)},
+                                {"state", json_string(ack_name(result->keys.members[i].ack))}));
+    edge_json_reply(
+        answer, 200, result,
+        EDGE_JSON({"keys", keys}, {"members", members}, {"cells", edge_cells_json(result)},
+                  {"complete", json_boolean(keys_missing(result) == 0)},
+                  {"changed", result->keys.changed ? key_id_json(result->keys.changed) : NULL}));
 }
 
 /* --- invites */
 
-enum edge_verdict edge_invite(struct edge_call *call)
-{
-    call->op->invite.ttl_ms = 3600000;
-    call->op->invite.uses = 1;
-    return VERDICT_OP;
-}
-
 /* {"ttl":"1h","uses":1}, each, both or nothing at all; what is not said is that. */
 enum edge_verdict edge_invite_body(struct edge_call *call, struct slice body)
 {
-    json_t *json = edge_json_read(call, body.size ? body : slice_text("{}"));
+    json_auto_t *json = edge_json_read(call, body.size ? body : slice_text("{}"));
     const json_t *ttl = json_object_get(json, "ttl"), *uses = json_object_get(json, "uses");
     json_int_t count = uses ? json_integer_value(uses) : 1;
     const char *text = json_string_value(ttl);
@@ -171,12 +134,12 @@ enum edge_verdict edge_invite_body(struct edge_call *call, struct slice body)
 
     if (!json)
         return VERDICT_FAULT;
+    call->op->invite.ttl_ms = 3600000;
     if (is_good && ttl)
         is_good = text && edge_duration_ms(slice_text(text), &call->op->invite.ttl_ms) &&
                   call->op->invite.ttl_ms >= TTL_MIN_MS &&
                   call->op->invite.ttl_ms <= INVITE_TTL_MAX_MS;
     call->op->invite.uses = (uint32_t)count;
-    json_decref(json);
     if (is_good)
         return VERDICT_OP;
     return edge_call_fault(
@@ -186,9 +149,7 @@ enum edge_verdict edge_invite_body(struct edge_call *call, struct slice body)
 
 void edge_invite_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body = json_object();
-
-    edge_json_put(body, "token", edge_json_text(result->invite.secret));
-    edge_json_put(body, "expires", edge_json_time(result->invite.expires_ms));
-    edge_json_reply(answer, 201, result, body);
+    edge_json_reply(answer, 201, result,
+                    EDGE_JSON({"token", edge_json_text(result->invite.secret)},
+                              {"expires", edge_json_time(result->invite.expires_ms)}));
 }

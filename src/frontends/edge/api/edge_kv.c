@@ -32,11 +32,9 @@ bool edge_kv_target(struct edge_call *call)
 {
     struct http_slot *slot = call->slot;
 
-    if (!edge_path_ns(call, call->parts[0], &slot->ns) ||
-        !edge_path_key(call, call->parts[1], &slot->key) || !edge_kv_common(call) ||
-        !edge_condition_parse(call))
+    if (!edge_call_ns(call) || !edge_path_key(call, call->parts[1], &slot->key) ||
+        !edge_kv_common(call) || !edge_condition_parse(call))
         return false;
-    call->op->ns = slot->ns;
     call->op->key = slot->key;
     return (call->head->method & EDGE_SAFE) ||
            edge_key_is_writable(call->edge, slot->ns, slot->key, call->fault);
@@ -181,8 +179,8 @@ enum edge_verdict edge_kv_post(struct edge_call *call)
     struct http_slot *slot = call->slot;
 
     edge_kv_kind(call, OP_PUT);
-    if (!edge_path_ns(call, call->parts[0], &slot->ns) || !edge_kv_common(call) ||
-        !edge_kv_return(call) || !edge_kv_meta(call))
+    if (!edge_call_ns(call) || !edge_kv_common(call) || !edge_kv_return(call) ||
+        !edge_kv_meta(call))
         return VERDICT_FAULT;
     if (call->op->idempotency.size > 0)
         edge_same_key(call->op->idempotency, key); /* the retry must find what the first try made */
@@ -190,7 +188,6 @@ enum edge_verdict edge_kv_post(struct edge_call *call)
         edge_made_key(call->edge, key);
     slot->key = edge_call_copy(call, slice_of(key, sizeof key));
     slot->prefix = slot->key; /* a made key is told in Location */
-    call->op->ns = slot->ns;
     call->op->key = slot->key;
     return VERDICT_OP;
 }
@@ -268,26 +265,22 @@ enum edge_verdict edge_kv_list(struct edge_call *call)
 {
     struct http_slot *slot = call->slot;
     struct op *op = call->op;
-    int values = edge_query_choice(call, "values", "true false");
 
     op->list.limit = LIST_LIMIT_DEFAULT;
-    if (values == -2 || !edge_path_ns(call, call->parts[0], &slot->ns) || !edge_kv_common(call) ||
+    if (!edge_query_flag(call, "values", &slot->has_values) || !edge_call_ns(call) ||
+        !edge_kv_common(call) ||
         !edge_query_number(call, "limit", LIST_LIMIT_MAX, &op->list.limit) ||
-        !edge_kv_cursor(call) || !edge_query_at(call))
-        return VERDICT_FAULT;
-    if (edge_query_get(call, "prefix", &op->list.prefix) && op->list.prefix.size &&
-        !edge_call_key(call, &op->list.prefix))
+        !edge_kv_cursor(call) || !edge_query_at(call) || !edge_query_prefix(call, &op->list.prefix))
         return VERDICT_FAULT;
     if (edge_query_get(call, "delimiter", &slot->filter) &&
         !edge_key_check(call->fault, slot->filter))
         return VERDICT_FAULT;
-    slot->has_values = op->list.with_values = values == 0;
+    op->list.with_values = slot->has_values;
     slot->limit = op->list.limit;
     slot->is_lines = edge_accepts(call, "application/x-ndjson");
     if (slot->filter.size && op->list.limit < LIST_LIMIT_DEFAULT)
         op->list.limit = LIST_LIMIT_DEFAULT; /* most are folded */
     slot->prefix = op->list.prefix;
-    op->ns = slot->ns;
     return VERDICT_OP;
 }
 
@@ -295,18 +288,11 @@ enum edge_verdict edge_kv_list(struct edge_call *call)
 enum edge_verdict edge_kv_erase(struct edge_call *call)
 {
     struct op *op = call->op;
-    int awaits = edge_query_choice(call, "await", "false true");
     struct slice confirm;
 
-    op->awaits_job = awaits == 1;
-    if (awaits == -2 || !edge_path_ns(call, call->parts[0], &call->slot->ns) ||
-        !edge_kv_common(call))
-        return VERDICT_FAULT;
-    op->ns = call->slot->ns;
-    if (edge_query_get(call, "prefix", &op->erase.prefix) && op->erase.prefix.size &&
-        !edge_call_key(call, &op->erase.prefix))
-        return VERDICT_FAULT;
-    if (!edge_key_is_writable(call->edge, op->ns, op->erase.prefix, call->fault))
+    if (!edge_query_flag(call, "await", &op->awaits_job) || !edge_call_ns(call) ||
+        !edge_kv_common(call) || !edge_query_prefix(call, &op->erase.prefix) ||
+        !edge_key_is_writable(call->edge, op->ns, op->erase.prefix, call->fault))
         return VERDICT_FAULT;
     if (edge_query_get(call, "confirm", &confirm) && slice_equal(confirm, op->ns))
         return VERDICT_OP;
@@ -331,17 +317,17 @@ static void edge_key_spell(uint64_t high, uint64_t low, char *key)
  * that the keys of one peer rise. 128 bits are 26 digits of 5 bits. */
 void edge_made_key(struct edge *edge, char *key)
 {
-    if (edge->wall_ms > http_peer(edge)->made_ms) {
-        http_peer(edge)->made_ms = edge->wall_ms;
-        http_peer(edge)->made[0] =
-            prng_next(&edge->prng) & 0x7fff; /* the top bit is room to grow */
-        http_peer(edge)->made[1] = prng_next(&edge->prng);
+    struct http_peer *peer = http_peer(edge);
+
+    if (edge->wall_ms > peer->made_ms) {
+        peer->made_ms = edge->wall_ms;
+        peer->made[0] = prng_next(&edge->prng) & 0x7fff; /* the top bit is room to grow */
+        peer->made[1] = prng_next(&edge->prng);
     } else {
-        http_peer(edge)->made[1] += 1 + prng_below(&edge->prng, UINT32_MAX);
-        http_peer(edge)->made[0] += http_peer(edge)->made[1] <= UINT32_MAX; /* it ran over */
+        peer->made[1] += 1 + prng_below(&edge->prng, UINT32_MAX);
+        peer->made[0] += peer->made[1] <= UINT32_MAX; /* it ran over */
     }
-    edge_key_spell(http_peer(edge)->made_ms << 16 | (http_peer(edge)->made[0] & 0xffff),
-                   http_peer(edge)->made[1], key);
+    edge_key_spell(peer->made_ms << 16 | (peer->made[0] & 0xffff), peer->made[1], key);
 }
 
 void edge_same_key(struct slice idempotency, char *key)

@@ -20,11 +20,8 @@ static bool edge_is_token_text(struct slice text)
 /* A write with the context of a past version would become a sibling of the current one. */
 static void edge_kv_context_field(struct edge_answer *answer, struct slice context)
 {
-    if (answer->slot->is_past || context.size == 0 || !edge_is_token_text(context))
-        return;
-    EDGE_PUT(&answer->out, "Gossamer-Context: ");
-    edge_put_slice(&answer->out, context);
-    EDGE_PUT(&answer->out, "\r\n");
+    if (!answer->slot->is_past && context.size > 0 && edge_is_token_text(context))
+        edge_put_header(&answer->out, "Gossamer-Context: ", context);
 }
 
 static void edge_kv_etag(struct edge_answer *answer, uint64_t etag, enum edge_coding coding)
@@ -52,11 +49,8 @@ static void edge_kv_head(struct edge_answer *answer, unsigned status, const stru
     edge_answer_route(answer, result);
     if (!answer->slot->is_past) /* that takes several requests to the replicas */
         edge_answer_acks(answer, result);
-    if (result->revision) {
-        EDGE_PUT(&answer->out, "Gossamer-Revision: ");
-        edge_put_number(&answer->out, result->revision);
-        EDGE_PUT(&answer->out, "\r\n");
-    }
+    if (result->revision)
+        edge_put_number_header(&answer->out, "Gossamer-Revision: ", result->revision);
     if (result->is_copy) /* RFC 9211; a second is as old as it may be */
         EDGE_PUT(&answer->out, "Cache-Status: gossamer; hit\r\nAge: 1\r\n");
 }
@@ -65,9 +59,7 @@ static void edge_kv_siblings_field(struct edge_answer *answer, const struct resu
 {
     if (result->value_count <= 1)
         return;
-    EDGE_PUT(&answer->out, "Gossamer-Siblings: ");
-    edge_put_number(&answer->out, result->value_count);
-    EDGE_PUT(&answer->out, "\r\n");
+    edge_put_number_header(&answer->out, "Gossamer-Siblings: ", result->value_count);
     if (!answer->slot->is_past)
         EDGE_PUT(&answer->out, "Link: <?siblings=all>; rel=\"alternate\"\r\n");
 }
@@ -96,31 +88,10 @@ static void edge_kv_modified(struct edge_answer *answer, const struct result_val
     if (!value->modified_ms)
         return;
     date_http(value->modified_ms < now_ms ? value->modified_ms : now_ms, date);
-    EDGE_PUT(&answer->out, "Last-Modified: ");
-    edge_put(&answer->out, date, sizeof date);
-    EDGE_PUT(&answer->out, "\r\n");
+    edge_put_header(&answer->out, "Last-Modified: ", slice_of(date, sizeof date));
     EDGE_PUT(&answer->out, "Gossamer-Modified: ");
     edge_put_date(&answer->out, value->modified_ms);
     EDGE_PUT(&answer->out, "\r\n");
-}
-
-/* The range is "FIRST-LAST/SIZE"; `part` is what is sent of the value. */
-static void edge_kv_range(struct edge_answer *answer, uint64_t first, size_t part, size_t size)
-{
-    EDGE_PUT(&answer->out, "Content-Range: bytes ");
-    edge_put_number(&answer->out, first);
-    EDGE_PUT(&answer->out, "-");
-    edge_put_number(&answer->out, first + part - 1);
-    EDGE_PUT(&answer->out, "/");
-    edge_put_number(&answer->out, size);
-    EDGE_PUT(&answer->out, "\r\n");
-}
-
-static void edge_kv_beyond(struct edge_answer *answer, const struct result *result, size_t size)
-{
-    answer->slot->body_size = size;
-    edge_answer_problem(answer, result, PROBLEM_RANGE_NOT_SATISFIABLE,
-                        "the requested range starts after the end of the value", NULL);
 }
 
 static void edge_kv_value(struct edge_answer *answer, const struct result *result,
@@ -133,12 +104,14 @@ static void edge_kv_value(struct edge_answer *answer, const struct result *resul
         answer->slot->range.size ? edge_range_cut(answer->slot, value->etag, &body, &first) : 200;
 
     if (status == 416) {
-        edge_kv_beyond(answer, result, body.size);
+        answer->slot->body_size = body.size;
+        edge_answer_problem(answer, result, PROBLEM_RANGE_NOT_SATISFIABLE,
+                            "the requested range starts after the end of the value", NULL);
         return;
     }
     edge_kv_head(answer, status, result);
     if (status == 206)
-        edge_kv_range(answer, first, body.size, value->body.size);
+        edge_put_content_range(&answer->out, first, first + body.size, value->body.size);
     coding = edge_kv_coding(answer, value);
     edge_kv_etag(answer, value->etag, coding);
     if (answer->slot->form != FORM_ONE || result->value_count == 1)
@@ -179,11 +152,7 @@ json_t *edge_json_any(struct slice body)
 {
     json_t *text = body.size ? json_stringn((const char *)body.data, body.size) : json_string("");
 
-    if (!text) {
-        text = json_object();
-        edge_json_bytes(text, "text", "b64", body);
-    }
-    return text;
+    return text ? text : EDGE_JSON({"b64", edge_json_base64(body)});
 }
 
 void edge_json_data(json_t *object, struct slice body)
@@ -230,19 +199,16 @@ json_t *edge_json_value(const struct result_value *value)
 
 static void edge_kv_all(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body = json_object(), *values = json_array();
+    json_t *values = json_array();
 
-    edge_json_put(body, "context", edge_json_text(result->context));
     for (uint32_t i = 0; i < result->value_count; i++)
-        (void)json_array_append_new(values, edge_json_value(&result->values[i]));
-    edge_json_put(body, "values", values);
+        edge_json_add(values, edge_json_value(&result->values[i]));
     edge_kv_head(answer, 300, result);
     edge_kv_context_field(answer, result->context);
-    EDGE_PUT(&answer->out, "Gossamer-Siblings: ");
-    edge_put_number(&answer->out, result->value_count);
-    EDGE_PUT(&answer->out, "\r\n");
+    edge_put_number_header(&answer->out, "Gossamer-Siblings: ", result->value_count);
     edge_answer_no_store(answer);
-    edge_answer_json(answer, body);
+    edge_answer_json(answer,
+                     EDGE_JSON({"context", edge_json_text(result->context)}, {"values", values}));
 }
 
 /* --- the two replies */
@@ -292,7 +258,7 @@ static enum status edge_kv_condition(const struct http_slot *slot, enum status s
 
 void edge_kv_reply_read(struct edge_answer *answer, const struct result *result)
 {
-    const struct result_value *value = result->value_count ? result->values : NULL;
+    const struct result_value *value = result->value_count ? result->values : NULL, *picked;
     enum status status = result->status;
 
     if (status != STATUS_OK && status != STATUS_MISSING && status != STATUS_NOT_MODIFIED &&
@@ -316,21 +282,15 @@ void edge_kv_reply_read(struct edge_answer *answer, const struct result *result)
         return;
     }
     status = edge_kv_condition(answer->slot, status, value);
-    if (status == STATUS_NOT_MODIFIED) {
+    picked = edge_kv_pick(answer->slot, result);
+    if (status == STATUS_NOT_MODIFIED)
         edge_kv_not_modified(answer, result, value);
-        return;
-    }
-    if (status == STATUS_PRECONDITION) {
+    else if (status == STATUS_PRECONDITION)
         edge_kv_unmet(answer, result, value);
-        return;
-    }
-    if (answer->slot->form == FORM_ALL && result->value_count > 1) {
+    else if (answer->slot->form == FORM_ALL && result->value_count > 1)
         edge_kv_all(answer, result);
-        return;
-    }
-    value = edge_kv_pick(answer->slot, result);
-    if (value)
-        edge_kv_value(answer, result, value);
+    else if (picked)
+        edge_kv_value(answer, result, picked);
     else
         edge_answer_problem(answer, result, PROBLEM_NOT_FOUND, "no sibling has this entity tag",
                             NULL);

@@ -63,14 +63,14 @@ static struct slice list_fold(const struct http_slot *slot, struct slice key)
 /* A prefix, and beside it "key_b64" as a key has it. */
 static void list_put_prefix(struct list_page *page, struct slice prefix)
 {
-    json_t *named = json_object(), *code;
+    json_auto_t *named = json_object();
+    json_t *code;
 
     edge_json_key(named, prefix);
     code = json_object_get(named, "key_b64");
     page->has_codes = page->has_codes || code;
     (void)json_array_append(page->prefixes, json_object_get(named, "key"));
-    (void)json_array_append_new(page->codes, code ? json_incref(code) : json_null());
-    json_decref(named);
+    edge_json_add(page->codes, code ? json_incref(code) : json_null());
 }
 
 static void list_fill(struct list_page *page, const struct http_slot *slot,
@@ -91,8 +91,7 @@ static void list_fill(struct list_page *page, const struct http_slot *slot,
         if (page->is_prefix)
             list_put_prefix(page, prefix);
         else
-            (void)json_array_append_new(page->items,
-                                        edge_list_item(&result->list.items[i], slot->has_values));
+            edge_json_add(page->items, edge_list_item(&result->list.items[i], slot->has_values));
     }
     page->is_truncated = result->list.is_truncated && page->count > 0;
 }
@@ -147,45 +146,34 @@ static void edge_list_lines(struct edge_answer *answer, json_t *body)
 
     json_array_foreach(json_object_get(body, "prefixes"), i, line)
     {
-        json_t *named = json_pack("{s:O}", "prefix", line);
         json_t *code = json_array_get(json_object_get(body, "prefixes_b64"), i);
 
-        if (json_is_string(code))
-            edge_json_put(named, "prefix_b64", json_incref(code));
-        (void)json_array_append_new(items, named);
+        edge_json_add(items,
+                      EDGE_JSON({"prefix", json_incref(line)},
+                                {"prefix_b64", json_is_string(code) ? json_incref(code) : NULL}));
     }
-    (void)json_array_append_new(items,
-                                json_pack("{s:O, s:O}", "next", json_object_get(body, "next"),
-                                          "cursor", json_object_get(body, "cursor")));
+    edge_json_add(items, json_pack("{s:O, s:O}", "next", json_object_get(body, "next"), "cursor",
+                                   json_object_get(body, "cursor")));
     buffer_init(&text, EDGE_REPLY_MAX);
     json_array_foreach(items, i, line) is_good = is_good && edge_json_dump(&text, line);
     EDGE_PUT(&answer->out, "Content-Type: application/x-ndjson\r\n");
-    if (is_good)
-        edge_answer_document(answer, slice_of(text.data, text.size));
-    else
-        answer->out.is_full = true;
-    buffer_close(&text);
+    edge_answer_buffer(answer, &text, is_good);
     json_decref(body);
 }
 
 void edge_list_reply(struct edge_answer *answer, const struct result *result)
 {
-    struct list_page page = {0};
+    json_auto_t *codes = json_array();
+    struct list_page page = {.items = json_array(), .prefixes = json_array(), .codes = codes};
     json_t *body;
 
     if (!answer->slot->is_past) /* a watch cannot continue from a listing of the past */
         page.cursor = result->list.cursor;
-    body = json_object();
-    edge_json_put(body, "items", page.items = json_array());
-    edge_json_put(body, "prefixes", page.prefixes = json_array());
-    page.codes = json_array();
     list_fill(&page, answer->slot, result);
-    if (page.has_codes)
-        edge_json_put(body, "prefixes_b64", page.codes);
-    else
-        json_decref(page.codes);
-    edge_json_put(body, "next", edge_list_next(&page));
-    edge_json_put(body, "cursor", page.cursor.stamp ? edge_watch_id(&page.cursor) : json_null());
+    body = EDGE_JSON({"items", page.items}, {"prefixes", page.prefixes},
+                     {"prefixes_b64", page.has_codes ? json_incref(codes) : NULL},
+                     {"next", edge_list_next(&page)},
+                     {"cursor", page.cursor.stamp ? edge_watch_id(&page.cursor) : json_null()});
     edge_answer_head(answer, 200);
     edge_answer_route(answer, result);
     if (!answer->slot->is_past)

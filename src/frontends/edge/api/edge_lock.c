@@ -21,10 +21,9 @@ static struct flow_lock *lock_parse(struct edge_call *call)
     struct http_slot *slot = call->slot;
     struct lock_request *request;
 
-    if (!edge_path_ns(call, call->parts[0], &slot->ns) ||
-        !edge_path_key(call, call->parts[1], &slot->key) || !edge_query_timeout(call))
+    if (!edge_call_ns(call) || !edge_path_key(call, call->parts[1], &slot->key) ||
+        !edge_query_timeout(call))
         return NULL;
-    call->op->ns = slot->ns;
     call->op->key = slot->key;
     call->op->session = SLICE_NONE;
     request = edge_call_state(call, sizeof *request);
@@ -56,9 +55,8 @@ enum edge_verdict edge_lock_acquire(struct edge_call *call)
     static const uint8_t seed[HASH_SEED_SIZE];
     struct slice once = call->op->idempotency;
     struct flow_lock *lock = lock_parse(call);
-    int keep = edge_query_choice(call, "keep", "true false");
 
-    if (!lock || keep == -2)
+    if (!lock || !edge_query_flag(call, "keep", &lock->keeps_entry))
         return VERDICT_FAULT;
     lock->ttl_ms = LOCK_TTL_DEFAULT_MS;
     lock->limit = 1;
@@ -66,11 +64,10 @@ enum edge_verdict edge_lock_acquire(struct edge_call *call)
         !edge_query_duration(call, "wait", LOCK_WAITS, &lock->wait_ms) ||
         !edge_query_number(call, "limit", TABLE_ENTRIES_MAX, &lock->limit))
         return VERDICT_FAULT;
-    if (keep == 0 && once.size == 0)
+    if (lock->keeps_entry && once.size == 0)
         return edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
             "`keep=true` needs an Idempotency-Key, which identifies the position in the queue");
-    lock->keeps_entry = keep == 0;
     lock->since_ms = call->edge->wall_ms;
     lock->client = once.size ? hash_sip64(seed, once.data, once.size) | 1 : 0;
     call->op->idempotency = SLICE_NONE;
@@ -208,13 +205,9 @@ static const struct flow_lock *lock_check(struct edge_answer *answer, const stru
 
 static json_t *lock_entry_json(const struct lock_entry *entry)
 {
-    char number[EDGE_NUMBER_TEXT];
-    json_t *json = json_object();
-
-    edge_json_put(json, "token", json_string(edge_text_number(number, entry->token)));
-    edge_json_put(json, "since", edge_json_time(entry->since_ms));
-    edge_json_put(json, "words", edge_json_text(entry->note));
-    return json;
+    return EDGE_JSON({"token", edge_json_decimal(entry->token)},
+                     {"since", edge_json_time(entry->since_ms)},
+                     {"words", edge_json_text(entry->note)});
 }
 
 static json_t *lock_entries_json(const struct lock_queue *queue, uint32_t from, uint32_t to)
@@ -222,29 +215,21 @@ static json_t *lock_entries_json(const struct lock_queue *queue, uint32_t from, 
     json_t *entries = json_array();
 
     for (uint32_t i = from; i < to; i++)
-        (void)json_array_append_new(entries, lock_entry_json(&queue->entries[i]));
+        edge_json_add(entries, lock_entry_json(&queue->entries[i]));
     return entries;
 }
 
 void edge_lock_acquire_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct flow_lock *lock = lock_check(answer, result);
-    char number[EDGE_NUMBER_TEXT];
-    const char *token;
-    json_t *body;
 
     if (!lock)
         return;
-    token = edge_text_number(number, lock->token);
-    body = json_object();
-    edge_json_put(body, "token", json_string(token));
-    edge_json_put(body, "ttl_ms", json_integer(lock->ttl_ms));
-    edge_json_put(body, "limit", json_integer(lock->limit));
     edge_answer_uncached(answer, 201, result);
-    EDGE_PUT(&answer->out, "Gossamer-Token: ");
-    edge_put_text(&answer->out, token);
-    EDGE_PUT(&answer->out, "\r\n");
-    edge_answer_json(answer, body);
+    edge_put_number_header(&answer->out, "Gossamer-Token: ", lock->token);
+    edge_answer_json(answer, EDGE_JSON({"token", edge_json_decimal(lock->token)},
+                                       {"ttl_ms", json_integer(lock->ttl_ms)},
+                                       {"limit", json_integer(lock->limit)}));
 }
 
 void edge_lock_renew_reply(struct edge_answer *answer, const struct result *result)
@@ -267,7 +252,6 @@ void edge_lock_observe_reply(struct edge_answer *answer, const struct result *re
     SCRATCH struct lock_queue queue;
     const struct flow_lock *lock = lock_check(answer, result);
     enum status status;
-    json_t *body;
 
     if (!lock)
         return;
@@ -281,9 +265,9 @@ void edge_lock_observe_reply(struct edge_answer *answer, const struct result *re
     }
     status = flow_lock_queue(result, &queue);
     ensure(status == STATUS_OK); /* the flow has decoded the same result */
-    body = json_object();
-    edge_json_put(body, "limit", queue.count ? json_integer(queue.entries[0].limit) : json_null());
-    edge_json_put(body, "holders", lock_entries_json(&queue, 0, queue.holders));
-    edge_json_put(body, "queue", lock_entries_json(&queue, queue.holders, queue.count));
-    edge_answer_json(answer, body);
+    edge_answer_json(
+        answer,
+        EDGE_JSON({"limit", queue.count ? json_integer(queue.entries[0].limit) : json_null()},
+                  {"holders", lock_entries_json(&queue, 0, queue.holders)},
+                  {"queue", lock_entries_json(&queue, queue.holders, queue.count)}));
 }

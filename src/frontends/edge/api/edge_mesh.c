@@ -59,8 +59,7 @@ static json_t *mesh_peer(const struct mesh_peer *peer, uint32_t count)
     edge_json_put(object, "p99_ms", mesh_ms(peer->rates.slow_us));
     rtt = json_array();
     for (uint32_t i = 0; i < count; i++)
-        (void)json_array_append_new(rtt, peer->rtt_us[i] ? edge_json_thousandths(peer->rtt_us[i])
-                                                         : json_null());
+        edge_json_add(rtt, peer->rtt_us[i] ? edge_json_thousandths(peer->rtt_us[i]) : json_null());
     edge_json_put(object, "rtt_ms", rtt);
     return object;
 }
@@ -71,13 +70,11 @@ static json_t *mesh_doubts(const struct result_mesh *mesh)
 
     for (uint32_t i = 0; i < mesh->doubt_count; i++) {
         const struct mesh_doubt *doubt = &mesh->doubts[i];
-        json_t *object = json_object();
 
-        edge_json_put(object, "by", json_integer(doubt->by));
-        edge_json_put(object, "of", json_integer(doubt->of));
-        edge_json_put(object, "state", json_string(edge_rank_name(doubt->rank)));
-        edge_json_put(object, "accuser", mesh_place(doubt->accuser));
-        (void)json_array_append_new(doubts, object);
+        edge_json_add(doubts,
+                      EDGE_JSON({"by", json_integer(doubt->by)}, {"of", json_integer(doubt->of)},
+                                {"state", json_string(edge_rank_name(doubt->rank))},
+                                {"accuser", mesh_place(doubt->accuser)}));
     }
     return doubts;
 }
@@ -88,15 +85,13 @@ static json_t *mesh_flows(const struct result_mesh *mesh)
 
     for (uint32_t i = 0; i < mesh->flow_count; i++) {
         const struct mesh_flow *flow = &mesh->flows[i];
-        json_t *object = json_object();
 
-        edge_json_put(object, "from", json_integer(flow->from));
-        edge_json_put(object, "to", json_integer(flow->to));
-        edge_json_put(object, "reads", edge_json_thousandths(flow->reads));
-        edge_json_put(object, "writes", edge_json_thousandths(flow->writes));
-        edge_json_put(object, "moved", edge_json_number(flow->moved));
-        edge_json_put(object, "repairs", edge_json_thousandths(flow->mended));
-        (void)json_array_append_new(flows, object);
+        edge_json_add(flows,
+                      EDGE_JSON({"from", json_integer(flow->from)}, {"to", json_integer(flow->to)},
+                                {"reads", edge_json_thousandths(flow->reads)},
+                                {"writes", edge_json_thousandths(flow->writes)},
+                                {"moved", edge_json_number(flow->moved)},
+                                {"repairs", edge_json_thousandths(flow->mended)}));
     }
     return flows;
 }
@@ -114,7 +109,7 @@ json_t *edge_found_keys(const struct result_key *keys, uint32_t count, bool is_h
             edge_json_put(object, "rate", edge_json_number(keys[i].rate));
         else
             edge_json_put(object, "since", edge_json_time(keys[i].since_ms));
-        (void)json_array_append_new(list, object);
+        edge_json_add(list, object);
     }
     return list;
 }
@@ -135,9 +130,9 @@ static json_t *mesh_column(const struct result_mesh *mesh, const struct mesh_sam
         if (samples[i].number == 0)
             value = is_time ? MESH_NONE : 0;
         is_any |= value != (is_time ? MESH_NONE : 0);
-        (void)json_array_append_new(
-            list, is_time ? mesh_ms(value)
-                          : edge_json_thousandths((uint64_t)value * 1000000u / MESH_SAMPLE_MS));
+        edge_json_add(list,
+                      is_time ? mesh_ms(value)
+                              : edge_json_thousandths((uint64_t)value * 1000000u / MESH_SAMPLE_MS));
     }
     if (!is_any)
         (void)json_array_clear(list);
@@ -166,39 +161,35 @@ static json_t *mesh_samples(const struct result_mesh *mesh, const struct mesh_pe
 
 static json_t *mesh_history(const struct result_mesh *mesh)
 {
-    json_t *history = json_object(), *peers = json_array(), *moves = json_array(),
-           *views = json_array();
+    json_t *peers = json_array(), *moves = json_array(), *views = json_array();
 
-    edge_json_put(history, "from", edge_json_number(mesh->from));
-    edge_json_put(history, "count", json_integer(mesh->sample_count));
-    edge_json_put(history, "more", json_boolean(mesh->is_more));
     for (uint32_t i = 0; i < mesh->peer_count; i++)
-        (void)json_array_append_new(peers, mesh_samples(mesh, &mesh->peers[i]));
+        edge_json_add(peers, mesh_samples(mesh, &mesh->peers[i]));
     for (uint32_t i = 0; i < mesh->move_count; i++) {
         const struct mesh_flow *move = &mesh->moves[i];
 
-        (void)json_array_append_new(
-            moves, json_pack("[I,i,i,I,I]", (json_int_t)move->sample, (int)move->from,
-                             (int)move->to, (json_int_t)move->moved, (json_int_t)move->mended));
+        edge_json_add(moves,
+                      json_pack("[I,i,i,I,I]", (json_int_t)move->sample, (int)move->from,
+                                (int)move->to, (json_int_t)move->moved, (json_int_t)move->mended));
     }
     for (uint32_t i = 0; i < mesh->view_count; i++) {
         const struct mesh_doubt *view = &mesh->views[i];
 
-        (void)json_array_append_new(
-            views, json_pack("[I,i,i,s,o]", (json_int_t)view->sample, (int)view->by, (int)view->of,
-                             edge_rank_name(view->rank), mesh_place(view->accuser)));
+        edge_json_add(views, json_pack("[I,i,i,s,o]", (json_int_t)view->sample, (int)view->by,
+                                       (int)view->of, edge_rank_name(view->rank),
+                                       mesh_place(view->accuser)));
     }
-    edge_json_put(history, "peers", peers);
-    edge_json_put(history, "flows", moves);
-    edge_json_put(history, "views", views);
-    return history;
+    return EDGE_JSON({"from", edge_json_number(mesh->from)},
+                     {"count", json_integer(mesh->sample_count)},
+                     {"more", json_boolean(mesh->is_more)}, {"peers", peers}, {"flows", moves},
+                     {"views", views});
 }
 
 void edge_mesh_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct result_mesh *mesh = result->mesh;
     bool is_named = answer->slot->is_verbose;
-    json_t *body = json_object(), *peers = json_array(), *conflicts = json_object();
+    json_t *body = json_object(), *peers = json_array();
 
     edge_json_put(body, "at", edge_json_time(mesh->wall_ms));
     if (result->is_one_cell)
@@ -206,14 +197,14 @@ void edge_mesh_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(body, "sample", edge_json_number(mesh->wall_ms / MESH_SAMPLE_MS));
     edge_json_put(body, "sample_s", json_integer(MESH_SAMPLE_MS / 1000));
     for (uint32_t i = 0; i < mesh->peer_count; i++)
-        (void)json_array_append_new(peers, mesh_peer(&mesh->peers[i], mesh->peer_count));
+        edge_json_add(peers, mesh_peer(&mesh->peers[i], mesh->peer_count));
     edge_json_put(body, "peers", peers);
     edge_json_put(body, "doubts", mesh_doubts(mesh));
     edge_json_put(body, "flows", mesh_flows(mesh));
-    edge_json_put(conflicts, "total", edge_json_number(mesh->conflicts));
-    edge_json_put(conflicts, "keys",
-                  edge_found_keys(mesh->conflict, is_named ? mesh->conflict_count : 0, false));
-    edge_json_put(body, "conflicts", conflicts);
+    edge_json_put(body, "conflicts",
+                  EDGE_JSON({"total", edge_json_number(mesh->conflicts)},
+                            {"keys", edge_found_keys(mesh->conflict,
+                                                     is_named ? mesh->conflict_count : 0, false)}));
     edge_json_put(body, "hot", edge_found_keys(mesh->hot, is_named ? mesh->hot_count : 0, true));
     edge_json_put(body, "history", mesh->has_past ? mesh_history(mesh) : json_null());
     edge_json_reply(answer, 200, result, body);

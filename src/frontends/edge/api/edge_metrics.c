@@ -41,29 +41,24 @@ static struct slice edge_metric_base(unsigned metric)
 static void edge_metric_value(struct edge_out *out, unsigned metric, uint64_t value)
 {
     struct slice name = slice_text(EDGE_METRIC_ROWS[metric].name);
-    char digits[] = {'.', (char)('0' + value / 100 % 10), (char)('0' + value / 10 % 10),
-                     (char)('0' + value % 10)};
 
     if (edge_metric_base(metric).size + 4 != name.size) {
         edge_put_number(out, value);
         return;
     }
     edge_put_number(out, value / 1000);
-    edge_put(out, digits, sizeof digits);
+    EDGE_PUT(out, ".");
+    edge_put_digits(out, value, 3);
 }
 
 static void edge_metric_head(struct edge_out *out, struct slice name, const char *kind,
                              const char *help)
 {
     EDGE_PUT(out, "# HELP ");
-    edge_put(out, name.data, name.size);
-    EDGE_PUT(out, " ");
-    edge_put_text(out, help);
-    EDGE_PUT(out, "\n# TYPE ");
-    edge_put(out, name.data, name.size);
-    EDGE_PUT(out, " ");
-    edge_put_text(out, kind);
-    EDGE_PUT(out, "\n");
+    edge_put_slice(out, name);
+    edge_put_texts(out, " ", help, "\n# TYPE ", NULL);
+    edge_put_slice(out, name);
+    edge_put_texts(out, " ", kind, "\n", NULL);
 }
 
 void edge_metrics_put(struct edge_out *out, const struct edge_config *config)
@@ -81,11 +76,8 @@ void edge_metrics_put(struct edge_out *out, const struct edge_config *config)
             edge_metric_head(out, last, EDGE_METRIC_ROWS[i].kind, EDGE_METRIC_ROWS[i].help);
         }
         edge_put_text(out, EDGE_METRIC_ROWS[i].name);
-        if (EDGE_METRIC_ROWS[i].labels[0]) {
-            EDGE_PUT(out, "{");
-            edge_put_text(out, EDGE_METRIC_ROWS[i].labels);
-            EDGE_PUT(out, "}");
-        }
+        if (EDGE_METRIC_ROWS[i].labels[0])
+            edge_put_texts(out, "{", EDGE_METRIC_ROWS[i].labels, "}", NULL);
         EDGE_PUT(out, " ");
         edge_metric_value(out, i, edge_metric_sum(config, i));
         EDGE_PUT(out, "\n");
@@ -124,11 +116,8 @@ static void service_metric_put(struct edge_out *out, enum service_metric metric,
     edge_put_text(out, SERVICE_METRIC_ROWS[metric].name);
     EDGE_PUT(out, "{service=");
     edge_put_json(out, service);
-    if (SERVICE_METRIC_ROWS[metric].result[0]) {
-        EDGE_PUT(out, ",result=\"");
-        edge_put_text(out, SERVICE_METRIC_ROWS[metric].result);
-        EDGE_PUT(out, "\"");
-    }
+    if (SERVICE_METRIC_ROWS[metric].result[0])
+        edge_put_texts(out, ",result=\"", SERVICE_METRIC_ROWS[metric].result, "\"", NULL);
     EDGE_PUT(out, "} ");
     edge_put_number(out, metric == SERVICE_SECONDS ? value / 1000000 : value);
     if (metric == SERVICE_SECONDS) {

@@ -108,7 +108,7 @@ static json_t *schema_parse(const char **text)
     choices = json_pack("[o]", first);
     while (**text == '|') {
         ++*text;
-        (void)json_array_append_new(choices, schema_parse_one(text));
+        edge_json_add(choices, schema_parse_one(text));
     }
     return json_pack("{s:o}", "anyOf", choices);
 }
@@ -152,7 +152,7 @@ static void schema_add_field(json_t *schema, const struct schema_row *row,
     if (is_required && !json_object_get(schema, "required"))
         edge_json_put(schema, "required", json_array());
     if (is_required)
-        (void)json_array_append_new(json_object_get(schema, "required"), json_string(name));
+        edge_json_add(json_object_get(schema, "required"), json_string(name));
 }
 
 /* Adds the fields of the TYPE called `name` to `schema`. */
@@ -217,7 +217,7 @@ static void openapi_param_values(json_t *param, const char *values, struct slice
     if (is_text && values[0])
         edge_json_put(schema, "enum", json_array());
     while (is_text && edge_word_next(&values, &word))
-        (void)json_array_append_new(json_object_get(schema, "enum"), edge_json_text(word));
+        edge_json_add(json_object_get(schema, "enum"), edge_json_text(word));
     edge_json_put(param, "schema", schema);
     if (example.size)
         edge_json_put(
@@ -259,7 +259,7 @@ static void openapi_param(json_t *list, const struct edge_route *route, struct s
         edge_json_put(param, "required", json_true());
     edge_json_put(param, "description", json_string(described ? described->description : ""));
     openapi_param_values(param, typed ? typed->type : "", value);
-    (void)json_array_append_new(list, param);
+    edge_json_add(list, param);
 }
 
 /* The segments in braces, then the words of the table. */
@@ -399,8 +399,8 @@ static json_t *openapi_operation(const struct edge_route *route, const char *met
     if (!route->example)
         edge_json_put(operation, "x-gossamer-no-example", json_true());
     if (route->scope != SCOPE_NONE) { /* the first: none, where no token was made yet */
-        (void)json_array_append_new(security, json_object());
-        (void)json_array_append_new(security, json_pack("{s:[]}", "token"));
+        edge_json_add(security, json_object());
+        edge_json_add(security, json_pack("{s:[]}", "token"));
     }
     edge_json_put(operation, "security", security);
     edge_json_put(operation, "x-gossamer-scope", json_string(scopes[route->scope]));
@@ -442,7 +442,8 @@ void edge_openapi_reply(struct edge_answer *answer, const struct result *result)
         "Any peer can serve any request. HEAD is supported wherever GET is. A key is the rest of "
         "the path, including slashes. Requests need a bearer token once any token exists. Later "
         "versions may add fields to responses.";
-    json_t *schemas = schema_all(), *paths = json_object();
+    json_auto_t *schemas = schema_all();
+    json_t *paths = json_object();
     json_t *body = json_pack("{s:s,s:{s:s,s:s,s:s},s:{s:{s:{s:s,s:s}},s:O}}", "openapi", "3.1.0",
                              "info", "title", "Gossamer", "version", answer->edge->config.version,
                              "description", description, "components", "securitySchemes", "token",
@@ -452,7 +453,6 @@ void edge_openapi_reply(struct edge_answer *answer, const struct result *result)
     for (size_t i = 0; (route = edge_route_at(i)); i++)
         if (route->reply)
             openapi_path(paths, route, schemas);
-    json_decref(schemas);
     edge_json_put(body, "paths", paths);
     edge_json_reply(answer, 200, result, body);
 }

@@ -44,20 +44,15 @@ enum edge_verdict edge_page_problem(struct edge_call *call)
     return VERDICT_LOCAL;
 }
 
-static void edge_page_plain(struct edge_answer *answer, const char *text)
-{
-    edge_answer_text(answer, 200, PAGE_TYPE, slice_text(text));
-}
-
 void edge_page_live(struct edge_answer *answer, const struct result *result)
 {
+    const char *text = "ok\n";
+
     (void)result;
-    if (!answer->slot->is_verbose)
-        edge_page_plain(answer, "ok\n");
-    else if (answer->edge->wall_status == STATUS_OK)
-        edge_page_plain(answer, "[+]loop ok\nok\n");
-    else /* gossamer then ignores the Date header */
-        edge_page_plain(answer, "[+]loop ok\n[+]clock unconfirmed\nok\n");
+    if (answer->slot->is_verbose) /* gossamer ignores the Date header of an unconfirmed clock */
+        text = answer->edge->wall_status == STATUS_OK ? "[+]loop ok\nok\n"
+                                                      : "[+]loop ok\n[+]clock unconfirmed\nok\n";
+    edge_answer_text(answer, 200, PAGE_TYPE, slice_text(text));
 }
 
 void edge_page_allow(struct edge_answer *answer, const struct result *result)
@@ -65,7 +60,7 @@ void edge_page_allow(struct edge_answer *answer, const struct result *result)
     (void)result;
     edge_answer_head(answer, 204);
     edge_answer_route(answer, NULL);
-    edge_answer_allow(answer);
+    edge_put_methods(&answer->out, "Allow: ", answer->slot->allow);
     edge_cors_allow(answer);
     edge_answer_no_store(answer);
     edge_answer_empty(answer);
@@ -110,11 +105,7 @@ void edge_page_problems(struct edge_answer *answer, const struct result *result)
         const struct edge_problem_row *row = edge_problem_row(i);
 
         edge_put_number(out, row->status);
-        EDGE_PUT(out, "  /problems/");
-        edge_put_text(out, row->slug);
-        EDGE_PUT(out, "  ");
-        edge_put_text(out, row->title);
-        EDGE_PUT(out, "\n");
+        edge_put_texts(out, "  /problems/", row->slug, "  ", row->title, "\n", NULL);
     }
     edge_answer_scratch(answer, 200, PAGE_TYPE, &text);
 }
@@ -126,13 +117,9 @@ void edge_page_problem_one(struct edge_answer *answer, const struct result *resu
     struct edge_out *out = edge_scratch_open(&text, 2048, PAGE_MAX);
 
     (void)result;
-    edge_put_text(out, row->title);
-    EDGE_PUT(out, " (");
-    edge_put_text(out, row->slug);
-    EDGE_PUT(out, ", status ");
+    edge_put_texts(out, row->title, " (", row->slug, ", status ", NULL);
     edge_put_number(out, row->status);
-    EDGE_PUT(out, ")\n\n");
-    edge_put_text(out, row->text);
+    edge_put_texts(out, ")\n\n", row->text, NULL);
     edge_put_text(out, row->is_retryable ? "\n\nTrying again later can help.\n"
                                          : "\n\nThe same request will fail again.\n");
     edge_answer_scratch(answer, 200, PAGE_TYPE, &text);
@@ -217,9 +204,8 @@ void edge_ready_reply(struct edge_answer *answer, const struct result *result)
         if (slice_equal(answer->slot->filter, slice_text(checks[i].name)) ||
             (checks[i].is_good && !checks[i].good))
             continue;
-        edge_put_text(&text.out, checks[i].is_good ? "[+]" : "[-]");
-        edge_put_text(&text.out, checks[i].is_good ? checks[i].good : checks[i].bad);
-        EDGE_PUT(&text.out, "\n");
+        edge_put_texts(&text.out, checks[i].is_good ? "[+]" : "[-]",
+                       checks[i].is_good ? checks[i].good : checks[i].bad, "\n", NULL);
     }
     edge_put_text(&text.out, !is_ready                            ? "not ready\n"
                              : result->view.cluster->seeds_silent ? "ok degraded\n"
@@ -296,12 +282,9 @@ static void ui_put_peers(struct edge_out *out, const struct edge_config *config)
     char text[ADDRESS_TEXT_MAX];
     unsigned count = 0;
 
-    for (uint32_t i = 0; config->member && config->member(config->context, i, &http); i++) {
-        if (http.family != 4 || count++ >= UI_PEERS_MAX)
-            continue;
-        EDGE_PUT(out, " ");
-        edge_put_text(out, address_format(&http, text));
-    }
+    for (uint32_t i = 0; config->member && config->member(config->context, i, &http); i++)
+        if (http.family == 4 && count++ < UI_PEERS_MAX)
+            edge_put_texts(out, " ", address_format(&http, text), NULL);
 }
 
 static uint64_t ui_etag(const struct ui_file *file)
@@ -355,9 +338,8 @@ void edge_ui_reply(struct edge_answer *answer, const struct result *result)
     edge_put_etag(out, ui_etag(&file), edge_coding_name(coding));
     EDGE_PUT(out, "\r\nContent-Security-Policy: " UI_POLICY);
     ui_put_peers(out, &answer->edge->config);
-    EDGE_PUT(out, "\r\nReferrer-Policy: no-referrer\r\nContent-Type: ");
-    edge_put_text(out, ui_type(file.path));
-    EDGE_PUT(out, "\r\n");
+    EDGE_PUT(out, "\r\nReferrer-Policy: no-referrer\r\n");
+    edge_put_header(out, "Content-Type: ", slice_text(ui_type(file.path)));
     if (answer->slot->is_known) {
         EDGE_PUT(out, "Vary: Accept-Encoding\r\n");
         edge_answer_empty(answer);

@@ -39,10 +39,8 @@ static enum edge_verdict proxy_change(struct edge_call *call, bool is_on)
 
 enum edge_verdict edge_proxy_put(struct edge_call *call)
 {
-    int dry_run = edge_query_choice(call, "dry_run", "false true");
-
-    call->slot->is_dry_run = dry_run == 1;
-    return dry_run == -2 ? VERDICT_FAULT : proxy_change(call, true);
+    return edge_query_flag(call, "dry_run", &call->slot->is_dry_run) ? proxy_change(call, true)
+                                                                     : VERDICT_FAULT;
 }
 
 enum edge_verdict edge_proxy_remove(struct edge_call *call)
@@ -250,25 +248,27 @@ static const struct catalog_instance *proxy_other(const struct edge_call *call,
 
 enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
 {
-    json_t *json = edge_json_read(call, body), *value;
+    json_auto_t *json = edge_json_read(call, body); /* the route points into it */
+    json_t *value;
     struct route route = {.path = slice_text("/")};
     struct buffer *echo = &call->slot->base.body;
     struct edge_proxy_lists lists = {0};
     uint8_t room[SERVICE_RECORD_MAX];
     struct writer out = writer_over(room, sizeof room);
-    const char *name, *wrong = NULL, *clash;
+    const char *name, *wrong, *clash;
     const struct catalog_instance *other;
-    char field[40] = "", port[8], id[SERVICE_ID_MAX + 1];
+    char field[40], port[8], id[SERVICE_ID_MAX + 1];
 
     if (!json)
         return VERDICT_FAULT;
     json_object_foreach(json, name, value)
     {
-        if (wrong)
-            break;
         wrong = edge_proxy_option_is(name) ? edge_proxy_option_read(name, value, &route, &lists)
                                            : proxy_field(name, value, &route);
-        edge_text_copy(field, sizeof field, slice_text(name));
+        if (wrong)
+            return edge_call_fault(call, PROBLEM_BAD_REQUEST, "the field \"",
+                                   edge_text_copy(field, sizeof field, slice_text(name)),
+                                   "\" must be ", wrong);
     }
     clash = route.deployment.size > 0 ? proxy_site(&route, json_object_get(json, "host")) : NULL;
     clash = clash ? clash : edge_proxy_options_finish(json, &route);
@@ -279,10 +279,6 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
     }
     route_write(&route, &out);
     other = proxy_other(call, &route);
-    json_decref(json); /* what the route says lies there */
-    if (wrong)
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "the field \"", field, "\" must be ",
-                               wrong);
     if (clash)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, clash);
     if (other && !call->slot->is_dry_run)
@@ -303,7 +299,6 @@ static json_t *proxy_json(const struct edge_answer *answer, const struct catalog
 {
     struct route route = route_read(&instance->service);
     json_t *object = json_object();
-    char rate[16];
 
     edge_json_put(object, "id", edge_json_text(instance->id));
     if (route.port > 0)
@@ -328,9 +323,9 @@ static json_t *proxy_json(const struct edge_answer *answer, const struct catalog
     if (route.cache > 0)
         edge_json_put(object, "cache_bytes", json_integer((json_int_t)route.cache));
     if (route.rate > 0) {
-        (void)snprintf(rate, sizeof rate, route.rate % 60 == 0 ? "%u/s" : "%u/m",
-                       route.rate % 60 == 0 ? route.rate / 60 : route.rate);
-        edge_json_put(object, "rate", json_string(rate));
+        edge_json_put(object, "rate",
+                      route.rate % 60 == 0 ? json_sprintf("%u/s", route.rate / 60)
+                                           : json_sprintf("%u/m", route.rate));
         edge_json_put(object, "burst", json_integer(route.burst));
     }
     if (route.proxy_protocol > 0)
@@ -383,10 +378,9 @@ void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
 void edge_proxy_list_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct catalog *catalog = answer->edge->config.catalog;
-    json_t *body = json_object(), *routes = json_array();
+    json_t *routes = json_array();
 
     for (uint32_t i = 0; catalog && i < catalog_routes(catalog); i++)
-        (void)json_array_append_new(routes, proxy_json(answer, catalog_route(catalog, i)));
-    edge_json_put(body, "routes", routes);
-    edge_json_reply(answer, 200, result, body);
+        edge_json_add(routes, proxy_json(answer, catalog_route(catalog, i)));
+    edge_json_reply(answer, 200, result, EDGE_JSON({"routes", routes}));
 }

@@ -28,10 +28,9 @@ static json_t *redis_decimal(struct slice text, bool *is_long)
         char digits[32];
         int size = snprintf(digits, sizeof digits, "%.*e", (int)EDGE_DIGITS_SHORT - 1,
                             json_real_value(number));
-        json_t *rounded = json_loadb(digits, (size_t)size, JSON_DECODE_ANY, NULL);
+        json_auto_t *rounded = json_loadb(digits, (size_t)size, JSON_DECODE_ANY, NULL);
 
         *is_long = !json_equal(number, rounded);
-        json_decref(rounded);
     }
     if (json_is_number(number))
         return number;
@@ -64,7 +63,7 @@ static json_t *redis_pairs(struct reader *in, int64_t count, unsigned depth, boo
                   strlen(json_string_value(name)) == json_string_length(name);
         if (is_text)
             (void)json_object_set(object, json_string_value(name), value);
-        (void)json_array_append_new(list, json_pack("[o,o]", name, value));
+        edge_json_add(list, json_pack("[o,o]", name, value));
     }
     json_decref(is_text ? list : object);
     return is_text ? object : list;
@@ -75,7 +74,7 @@ static json_t *redis_list(struct reader *in, int64_t count, unsigned depth, bool
     json_t *list = json_array();
 
     for (int64_t i = 0; i < count && reader_left(in) > 0; i++)
-        (void)json_array_append_new(list, redis_json(in, depth, is_long));
+        edge_json_add(list, redis_json(in, depth, is_long));
     return list;
 }
 
@@ -270,22 +269,20 @@ static enum edge_verdict redis_compile(struct edge_call *call, const json_t *lis
 /* GET needs only the read scope, so it must refuse every command that can write. */
 static enum edge_verdict redis_query(struct edge_call *call)
 {
-    enum edge_verdict verdict;
     struct slice text;
-    json_t *list = edge_query_get(call, "do", &text)
-                       ? json_loadb((const char *)text.data, text.size, JSON_ALLOW_NUL, NULL)
-                       : NULL;
+    json_auto_t *list = edge_query_get(call, "do", &text)
+                            ? json_loadb((const char *)text.data, text.size, JSON_ALLOW_NUL, NULL)
+                            : NULL;
 
     if (json_array_size(list) == 0)
-        verdict = edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                  "the parameter `do` must be a list of commands: [[\"LLEN\"]]");
-    else
-        verdict = redis_compile(call, list, NULL);
-    json_decref(list);
-    if (verdict == VERDICT_OP && !redis_steps_only_read(call->op->kv.body))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "the parameter `do` must be a list of commands: [[\"LLEN\"]]");
+    if (redis_compile(call, list, NULL) != VERDICT_OP)
+        return VERDICT_FAULT;
+    if (!redis_steps_only_read(call->op->kv.body))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "GET runs only commands that read; use POST for the others");
-    return verdict;
+    return VERDICT_OP;
 }
 
 enum edge_verdict edge_redis(struct edge_call *call)
@@ -308,23 +305,18 @@ enum edge_verdict edge_redis(struct edge_call *call)
 
 enum edge_verdict edge_redis_body(struct edge_call *call, struct slice body)
 {
-    json_t *json = edge_json_read(call, body), *list = json_object_get(json, "do");
-    const json_t *expect = json_object_get(json, "expect");
-    enum edge_verdict verdict;
+    json_auto_t *json = edge_json_read(call, body);
+    const json_t *list = json_object_get(json, "do"), *expect = json_object_get(json, "expect");
 
     if (!json)
         return VERDICT_FAULT;
     if (json_array_size(list) == 0 || json_object_size(json) != (expect ? 2u : 1u))
-        verdict =
-            edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                            "the body must be {\"do\":[[\"HSET\",\"field\",\"value\"], ...]}");
-    else if (expect && (!json_is_array(expect) || json_array_size(expect) > json_array_size(list)))
-        verdict = edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                  "`expect` must be a list with at most one reply per command");
-    else
-        verdict = redis_compile(call, list, expect);
-    json_decref(json);
-    return verdict;
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "the body must be {\"do\":[[\"HSET\",\"field\",\"value\"], ...]}");
+    if (expect && (!json_is_array(expect) || json_array_size(expect) > json_array_size(list)))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "`expect` must be a list with at most one reply per command");
+    return redis_compile(call, list, expect);
 }
 
 static void redis_refuse(struct edge_answer *answer, const struct result *result,
@@ -381,8 +373,7 @@ void edge_redis_reply(struct edge_answer *answer, const struct result *result)
             redis_refuse(answer, result, STATUS_PRECONDITION);
             return;
         }
-        (void)json_array_append_new(results,
-                                    redis_json(&reply, REDIS_DEPTH, &answer->slot->has_long_reals));
+        edge_json_add(results, redis_json(&reply, REDIS_DEPTH, &answer->slot->has_long_reals));
     }
     edge_json_reply(answer, 200, result, body);
 }

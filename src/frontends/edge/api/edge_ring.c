@@ -15,9 +15,9 @@ enum edge_verdict edge_ring(struct edge_call *call)
     return VERDICT_OP;
 }
 
-static json_t *ring_share(const struct result_ring *ring, uint32_t partitions)
+static json_t *ring_share(uint64_t part, uint64_t whole)
 {
-    return edge_json_thousandths(ring->partitions ? 1000ull * partitions / ring->partitions : 0);
+    return edge_json_thousandths(whole ? 1000 * part / whole : 0);
 }
 
 static json_t *ring_peers(const struct result_ring *ring)
@@ -26,17 +26,16 @@ static json_t *ring_peers(const struct result_ring *ring)
 
     for (uint32_t i = 0; i < ring->share_count; i++) {
         const struct result_share *share = &ring->shares[i];
-        json_t *peer = json_object();
 
-        edge_json_put(peer, "peer", edge_json_label(&share->name));
-        edge_json_put(peer, "id", edge_json_u64(share->id8));
-        edge_json_put(peer, "host", edge_json_label(&share->host));
-        edge_json_put(peer, "zone", edge_json_label(&share->zone));
-        edge_json_put(peer, "weight", edge_json_thousandths(share->weight * 1000u / 256));
-        edge_json_put(peer, "partitions", json_integer(share->partitions));
-        edge_json_put(peer, "first", json_integer(share->first));
-        edge_json_put(peer, "share", ring_share(ring, share->partitions));
-        (void)json_array_append_new(peers, peer);
+        edge_json_add(peers,
+                      EDGE_JSON({"peer", edge_json_label(&share->name)},
+                                {"id", edge_json_u64(share->id8)},
+                                {"host", edge_json_label(&share->host)},
+                                {"zone", edge_json_label(&share->zone)},
+                                {"weight", edge_json_thousandths(share->weight * 1000u / 256)},
+                                {"partitions", json_integer(share->partitions)},
+                                {"first", json_integer(share->first)},
+                                {"share", ring_share(share->partitions, ring->partitions)}));
     }
     return peers;
 }
@@ -69,10 +68,9 @@ static void ring_lines(struct edge_answer *answer, const struct result_ring *rin
     buffer_init(&text, EDGE_REPLY_MAX);
     buffer_init(&names, EDGE_REPLY_MAX);
     for (uint32_t i = 0; is_good && i < ring->share_count; i++) {
-        json_t *name = json_pack("[o]", edge_json_label(&ring->shares[i].name));
+        json_auto_t *name = json_pack("[o]", edge_json_label(&ring->shares[i].name));
 
         is_good = edge_json_dump(&names, name);
-        json_decref(name);
         ends[i + 1] = names.size;
     }
     edge_out_begin(&out, &text, 4096);
@@ -92,34 +90,27 @@ static void ring_lines(struct edge_answer *answer, const struct result_ring *rin
         EDGE_PUT(&out, "]}\n");
     }
     EDGE_PUT(&answer->out, "Content-Type: application/x-ndjson\r\n");
-    if (edge_out_end(&out, 0) && is_good)
-        edge_answer_document(answer, slice_of(text.data, text.size));
-    else
-        answer->out.is_full = true;
+    edge_answer_buffer(answer, &text, edge_out_end(&out, 0) && is_good);
     buffer_close(&names);
-    buffer_close(&text);
     free(ends);
 }
 
 void edge_ring_all_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct result_ring *ring = result->ring.shares;
-    json_t *body;
 
     if (answer->slot->is_lines) {
         edge_answer_uncached(answer, 200, result);
         ring_lines(answer, ring, result->ring.partition_count);
         return;
     }
-    body = json_object();
-    edge_json_put(body, "ring_version", edge_json_u64(result->ring.layout));
-    edge_json_put(body, "partitions", json_integer(ring->partitions));
-    edge_json_put(body, "moving", json_integer(ring->moving));
-    edge_json_put(body, "under_replicated", json_integer(ring->under));
-    edge_json_put(body, "unavailable", json_integer(ring->unavailable));
-    edge_json_put(body, "peers", ring_peers(ring));
-    edge_json_put(body, "zones", ring_zones(ring));
-    edge_json_reply(answer, 200, result, body);
+    edge_json_reply(answer, 200, result,
+                    EDGE_JSON({"ring_version", edge_json_u64(result->ring.layout)},
+                              {"partitions", json_integer(ring->partitions)},
+                              {"moving", json_integer(ring->moving)},
+                              {"under_replicated", json_integer(ring->under)},
+                              {"unavailable", json_integer(ring->unavailable)},
+                              {"peers", ring_peers(ring)}, {"zones", ring_zones(ring)}));
 }
 
 /* --- /v1/ring/preview: what would move if a peer came, went or changed its weight. */
@@ -175,35 +166,27 @@ enum edge_verdict edge_preview(struct edge_call *call)
 
 void edge_preview_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body, *moves;
+    static const struct edge_refusal refusals[] = {
+        {STATUS_MISSING, PROBLEM_NOT_FOUND, "no member has this name or id", NULL}, {0}};
+    json_t *moves;
 
-    if (result->status == STATUS_MISSING) {
-        edge_answer_problem(answer, result, PROBLEM_NOT_FOUND, "no member has this name or id",
-                            NULL);
+    if (edge_answer_listed(answer, result, refusals))
         return;
-    }
-    if (edge_answer_failure(answer, result))
-        return;
-    body = json_object();
     moves = json_array();
     for (uint32_t i = 0; i < result->preview.flow_count; i++) {
         const struct result_flow *flow = &result->preview.flows[i];
-        json_t *move = json_object();
 
-        edge_json_put(move, "from", flow->from.size ? edge_json_label(&flow->from) : json_null());
-        edge_json_put(move, "to", edge_json_label(&flow->to));
-        edge_json_put(move, "partitions", json_integer(flow->partitions));
-        edge_json_put(move, "bytes", json_integer((json_int_t)flow->bytes));
-        (void)json_array_append_new(moves, move);
+        edge_json_add(
+            moves, EDGE_JSON({"from", flow->from.size ? edge_json_label(&flow->from) : json_null()},
+                             {"to", edge_json_label(&flow->to)},
+                             {"partitions", json_integer(flow->partitions)},
+                             {"bytes", json_integer((json_int_t)flow->bytes)}));
     }
-    edge_json_put(body, "ring_version", edge_json_u64(result->preview.layout));
-    edge_json_put(body, "partitions", json_integer(result->preview.moved));
-    edge_json_put(body, "of", json_integer(result->preview.slots));
-    edge_json_put(body, "share",
-                  edge_json_thousandths(result->preview.slots ? 1000ull * result->preview.moved /
-                                                                    result->preview.slots
-                                                              : 0));
-    edge_json_put(body, "bytes", json_integer((json_int_t)result->preview.moved_bytes));
-    edge_json_put(body, "moves", moves);
-    edge_json_reply(answer, 200, result, body);
+    edge_json_reply(answer, 200, result,
+                    EDGE_JSON({"ring_version", edge_json_u64(result->preview.layout)},
+                              {"partitions", json_integer(result->preview.moved)},
+                              {"of", json_integer(result->preview.slots)},
+                              {"share", ring_share(result->preview.moved, result->preview.slots)},
+                              {"bytes", json_integer((json_int_t)result->preview.moved_bytes)},
+                              {"moves", moves}));
 }

@@ -16,11 +16,10 @@ enum edge_verdict edge_rollback(struct edge_call *call)
 {
     struct rollback_request *request;
 
-    if (!edge_path_ns(call, call->parts[0], &call->slot->ns) ||
+    if (!edge_call_ns(call) ||
         (call->token &&
          !edge_auth_permits(SCOPE_READ, edge_auth_granted(call->token), call->fault)))
         return VERDICT_FAULT;
-    call->op->ns = call->slot->ns;
     call->op->rollback = (struct op_rollback){0};
     request = edge_call_state(call, sizeof *request);
     if (!request)
@@ -105,10 +104,9 @@ static enum edge_verdict rollback_read(struct edge_call *call, json_t *body)
 enum edge_verdict edge_rollback_body(struct edge_call *call, struct slice text)
 {
     const struct rollback_request *request = call->slot->route_data;
-    json_t *body = edge_json_read(call, text);
+    json_auto_t *body = edge_json_read(call, text);
     enum edge_verdict verdict = body ? rollback_read(call, body) : VERDICT_FAULT;
 
-    json_decref(body);
     if (verdict == VERDICT_OP && request->has_token &&
         !token_covers(&request->token, call->op->ns, op_key_prefix(call->op)))
         return edge_call_fault(call, PROBLEM_FORBIDDEN,
@@ -140,7 +138,7 @@ void edge_rollback_describe(json_t *job, const struct result_rollback *rollback)
     struct reader in = reader_over(rollback->names);
     json_t *examples = json_array();
 
-    edge_json_put(job, "to", rollback->to_ms ? edge_json_time(rollback->to_ms) : json_null());
+    edge_json_put(job, "to", edge_json_time_or_null(rollback->to_ms));
     edge_json_put(job, "checked", edge_json_number(rollback->checked));
     for (unsigned i = 0; i < ROLLBACK_CHANGES; i++)
         edge_json_put(job, changes[i], edge_json_number(rollback->counts[i]));
@@ -153,7 +151,7 @@ void edge_rollback_describe(json_t *job, const struct result_rollback *rollback)
             break;
         example = json_pack("{s:s}", "change", changes[change]);
         edge_json_key(example, name);
-        (void)json_array_append_new(examples, example);
+        edge_json_add(examples, example);
     }
     edge_json_put(job, "examples", examples);
     if (rollback->status != STATUS_OK)

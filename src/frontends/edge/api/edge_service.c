@@ -172,12 +172,10 @@ enum edge_verdict edge_service_put(struct edge_call *call)
 enum edge_verdict edge_service_body(struct edge_call *call, struct slice body)
 {
     struct buffer *echo = &call->slot->base.body;
-    json_t *json = edge_json_read(call, body);
+    json_auto_t *json = edge_json_read(call, body);
     struct edge_service_said said = {.name = call->slot->filter};
-    bool is_good = json && edge_service_say(json, &said, call->fault);
 
-    json_decref(json);
-    if (!is_good)
+    if (!json || !edge_service_say(json, &said, call->fault))
         return VERDICT_FAULT;
     if (!buffer_append(echo, said.record, said.size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
@@ -287,7 +285,7 @@ enum edge_verdict edge_service_beat(struct edge_call *call)
 enum edge_verdict edge_service_beat_body(struct edge_call *call, struct slice body)
 {
     struct buffer *echo = &call->slot->base.body;
-    json_t *json = body.size > 0 ? edge_json_read(call, body) : NULL;
+    json_auto_t *json = body.size > 0 ? edge_json_read(call, body) : NULL;
     const char *state = NULL, *output = NULL, *check = NULL;
     enum health health = HEALTH_CRITICAL;
     bool is_good;
@@ -305,7 +303,6 @@ enum edge_verdict edge_service_beat_body(struct edge_call *call, struct slice bo
         call->op->service.output = slice_of(echo->data, strlen(output));
     if (is_good && check)
         call->op->service.check = slice_of(echo->data + echo->size - strlen(check), strlen(check));
-    json_decref(json);
     if (is_good)
         return VERDICT_OP;
     return edge_call_fault(
@@ -328,11 +325,10 @@ enum edge_verdict edge_service_load(struct edge_call *call)
 
 enum edge_verdict edge_service_load_body(struct edge_call *call, struct slice body)
 {
-    json_t *json = body.size > 0 ? edge_json_read(call, body) : NULL;
+    json_auto_t *json = body.size > 0 ? edge_json_read(call, body) : NULL;
     json_int_t load = -1;
     bool is_good = json && json_unpack(json, "{s:I!}", "load", &load) == 0;
 
-    json_decref(json);
     if (is_good)
         call->op->service.load_percent =
             load < 0 || load > LOAD_MAX ? LOAD_UNKNOWN : (uint32_t)load;
@@ -353,22 +349,47 @@ enum edge_verdict edge_service_no_body(struct edge_call *call, struct slice body
 
 /* --- answers */
 
+/* Returns the load of the service whose instances begin at `*at`, and advances past them. */
+static struct service_load service_load_of(const struct catalog *catalog, struct slice name,
+                                           uint32_t *at)
+{
+    return catalog ? catalog_load_of(catalog, name, at)
+                   : (struct service_load){.mean = LOAD_UNKNOWN};
+}
+
+static json_t *percent_json(uint16_t load)
+{
+    return load == LOAD_UNKNOWN ? json_null() : json_integer(load);
+}
+
+/* Adds how busy an instance is to its object, and returns this peer's proxy traffic to it. */
+static struct edge_traffic
+instance_put_load(const struct edge *edge, const struct catalog_instance *instance, json_t *object)
+{
+    const struct edge_config *config = &edge->config;
+    struct edge_traffic traffic = {0};
+
+    if (config->traffic) {
+        traffic = config->traffic(config->context, catalog_name(instance->home, instance->id));
+        edge_json_put(object, "open_requests", json_integer(traffic.open));
+        edge_json_put(object, "requests_per_second", json_integer(traffic.rate));
+    }
+    edge_json_put(object, "load", percent_json(instance->load));
+    return traffic;
+}
+
 static json_t *check_json(const struct catalog *catalog, const struct catalog_instance *instance,
                           const struct service_check *check)
 {
-    json_t *object = json_object();
     struct slice output;
     enum health health = catalog_check_health(catalog, instance, check, &output);
 
-    edge_json_put(object, "id", edge_json_text(check->id));
-    if (check->name.size > 0)
-        edge_json_put(object, "name", edge_json_text(check->name));
-    edge_json_put(object, "kind", json_string(check_kinds[check->kind]));
-    edge_json_put(object, "target", edge_json_text(check->target));
-    edge_json_put(object, "interval_ms", json_integer(check->interval_ms));
-    edge_json_put(object, "health", json_string(health_text(health)));
-    edge_json_put(object, "output", edge_json_text(output));
-    return object;
+    return EDGE_JSON(
+        {"id", edge_json_text(check->id)},
+        {"name", check->name.size > 0 ? edge_json_text(check->name) : NULL},
+        {"kind", json_string(check_kinds[check->kind])}, {"target", edge_json_text(check->target)},
+        {"interval_ms", json_integer(check->interval_ms)},
+        {"health", json_string(health_text(health))}, {"output", edge_json_text(output)});
 }
 
 static void checks_append(const struct catalog *catalog, const struct catalog_instance *instance,
@@ -378,7 +399,7 @@ static void checks_append(const struct catalog *catalog, const struct catalog_in
     struct service_check check;
 
     while (service_check_next(&in, &check))
-        (void)json_array_append_new(checks, check_json(catalog, instance, &check));
+        edge_json_add(checks, check_json(catalog, instance, &check));
 }
 
 /* Where clients reach it: as it registered, or the machine of its peer. */
@@ -407,7 +428,7 @@ static json_t *instance_json(const struct edge *edge, const struct catalog_insta
     edge_json_put(object, "maintenance", json_boolean(instance->flags & SERVICE_HELD));
     edge_json_put(object, "reason", edge_json_text(instance->reason));
     edge_json_put(object, "weight", json_integer(service->weight));
-    (void)edge_load_put(edge, instance, object);
+    (void)instance_put_load(edge, instance, object);
     edge_json_put(object, "tags", edge_json_tags(service->tags));
     edge_json_put(object, "meta", edge_json_pairs(service->meta));
     edge_json_put(object, "checks", checks);
@@ -418,16 +439,13 @@ static json_t *instance_json(const struct edge *edge, const struct catalog_insta
 static json_t *service_json(const struct edge *edge, struct slice name, uint32_t *at)
 {
     const struct catalog *catalog = edge->config.catalog;
-    json_t *object = json_object(), *instances = json_array();
-    struct service_load load = edge_load_of(edge, name, at);
+    json_t *instances = json_array();
+    struct service_load load = service_load_of(catalog, name, at);
 
     for (uint32_t i = *at - load.instances; i < *at; i++)
-        (void)json_array_append_new(instances, instance_json(edge, catalog_at(catalog, i)));
-    edge_json_put(object, "name", edge_json_text(name));
-    edge_json_put(object, "healthy", json_integer(load.healthy));
-    edge_json_put(object, "load", edge_load_json(load.mean));
-    edge_json_put(object, "instances", instances);
-    return object;
+        edge_json_add(instances, instance_json(edge, catalog_at(catalog, i)));
+    return EDGE_JSON({"name", edge_json_text(name)}, {"healthy", json_integer(load.healthy)},
+                     {"load", percent_json(load.mean)}, {"instances", instances});
 }
 
 void edge_service_list_reply(struct edge_answer *answer, const struct result *result)
@@ -440,12 +458,11 @@ void edge_service_list_reply(struct edge_answer *answer, const struct result *re
     if (name.size > 0) {
         body = service_json(answer->edge, name, &at);
     } else {
-        body = json_object();
         services = json_array();
         while (catalog && at < catalog_count(catalog))
-            (void)json_array_append_new(
-                services, service_json(answer->edge, catalog_at(catalog, at)->service.name, &at));
-        edge_json_put(body, "services", services);
+            edge_json_add(services,
+                          service_json(answer->edge, catalog_at(catalog, at)->service.name, &at));
+        body = EDGE_JSON({"services", services});
     }
     edge_json_put(body, "changed", edge_json_number(catalog ? catalog_changed(catalog, name) : 0));
     if (result->lacks_cell)
@@ -507,34 +524,6 @@ void edge_service_reply(struct edge_answer *answer, const struct result *result)
 /* --- how busy services are, for whoever starts and stops their instances. What instances
  * say all peers know; requests are those of the proxy of the peer that is asked. */
 
-struct service_load edge_load_of(const struct edge *edge, struct slice name, uint32_t *at)
-{
-    const struct catalog *catalog = edge->config.catalog;
-
-    return catalog ? catalog_load_of(catalog, name, at)
-                   : (struct service_load){.mean = LOAD_UNKNOWN};
-}
-
-json_t *edge_load_json(uint16_t load)
-{
-    return load == LOAD_UNKNOWN ? json_null() : json_integer(load);
-}
-
-struct edge_traffic edge_load_put(const struct edge *edge, const struct catalog_instance *instance,
-                                  json_t *object)
-{
-    const struct edge_config *config = &edge->config;
-    struct edge_traffic traffic = {0};
-
-    if (config->traffic) {
-        traffic = config->traffic(config->context, catalog_name(instance->home, instance->id));
-        edge_json_put(object, "open_requests", json_integer(traffic.open));
-        edge_json_put(object, "requests_per_second", json_integer(traffic.rate));
-    }
-    edge_json_put(object, "load", edge_load_json(instance->load));
-    return traffic;
-}
-
 static uint32_t load_waiting(const struct edge_config *config, struct slice name)
 {
     struct edge_tally tally;
@@ -550,7 +539,7 @@ static json_t *load_json(const struct edge *edge, struct slice name, const char 
 {
     const struct catalog *catalog = edge->config.catalog;
     uint32_t at = catalog ? catalog_first(catalog, name) : 0;
-    struct service_load load = edge_load_of(edge, name, &at);
+    struct service_load load = service_load_of(catalog, name, &at);
     json_t *body = json_object(), *instances = json_array();
     struct edge_traffic all = {0};
 
@@ -565,13 +554,13 @@ static json_t *load_json(const struct edge *edge, struct slice name, const char 
         edge_json_put(object, "peer", home ? edge_json_label(&home->name) : json_null());
         edge_json_put(object, "health", json_string(health_text(health)));
         edge_json_put(object, "draining", json_boolean(instance->flags & SERVICE_DRAINING));
-        traffic = edge_load_put(edge, instance, object);
+        traffic = instance_put_load(edge, instance, object);
         all.open += traffic.open;
         all.rate += traffic.rate;
-        (void)json_array_append_new(instances, object);
+        edge_json_add(instances, object);
     }
     edge_json_put(body, "name", edge_json_text(name));
-    edge_json_put(body, "load", edge_load_json(load.mean));
+    edge_json_put(body, "load", percent_json(load.mean));
     if (band)
         edge_json_put(body, "band", json_string(band));
     edge_json_put(body, "healthy", json_integer(load.healthy));
@@ -598,9 +587,7 @@ void edge_load_reply(struct edge_answer *answer, const struct result *result)
 
 char *edge_load_text(const struct edge *edge, struct slice service, const char *band)
 {
-    json_t *body = load_json(edge, service, band);
-    char *text = json_dumps(body, JSON_COMPACT);
+    json_auto_t *body = load_json(edge, service, band);
 
-    json_decref(body);
-    return text;
+    return json_dumps(body, JSON_COMPACT);
 }

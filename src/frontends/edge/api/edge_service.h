@@ -21,15 +21,4 @@ struct edge_service_said {
 bool edge_service_say(const json_t *object, struct edge_service_said *said,
                       struct edge_fault *fault);
 
-/* --- edge_service.c */
-
-/* The load of the service of a name whose instances begin at `*at`, or are none; goes behind them.
- */
-struct service_load edge_load_of(const struct edge *edge, struct slice name, uint32_t *at);
-/* A load; null: it is not known. */
-json_t *edge_load_json(uint16_t load);
-/* Adds to an instance how busy it is, and returns what this peer's proxy has there. */
-struct edge_traffic edge_load_put(const struct edge *edge, const struct catalog_instance *instance,
-                                  json_t *object);
-
 #endif

@@ -88,9 +88,7 @@ static bool value_is_within(const json_t *value, json_int_t low, json_int_t high
 
 static bool value_duration(const json_t *value, uint64_t low_ms, uint64_t high_ms, uint64_t *ms)
 {
-    const char *text = json_string_value(value);
-
-    return text && edge_duration_ms(slice_text(text), ms) && *ms >= low_ms && *ms <= high_ms;
+    return edge_duration_ms(edge_json_slice(value), ms) && *ms >= low_ms && *ms <= high_ms;
 }
 
 /* No spaces: such a text stands in a line of a request, or is an address. */
@@ -469,17 +467,6 @@ bool edge_service_say(const json_t *object, struct edge_service_said *said,
 
 /* --- files */
 
-/* One of them; false: `fault`. */
-static bool file_service(const json_t *object, struct edge_service_said *said,
-                         struct edge_fault *fault)
-{
-    if (!edge_service_say(object, said, fault))
-        return false;
-    if (said->name.size > 0)
-        return true;
-    return edge_refuse(fault, PROBLEM_BAD_REQUEST, "a service needs a name");
-}
-
 /* Who names no id gets that of the command line: "web-8080". */
 static struct slice file_id(const struct edge_service_said *said, char made[SERVICE_ID_MAX + 8])
 {
@@ -498,8 +485,9 @@ bool edge_services_read(struct slice json, const char *file, edge_registration *
                         char why[EDGE_WHY_SIZE])
 {
     struct edge_service_said *said = calloc(1, sizeof *said);
-    json_t *whole = json_loadb((const char *)json.data, json.size, JSON_REJECT_DUPLICATES, NULL);
-    json_t *list = json_is_object(whole) ? json_object_get(whole, "services") : whole, *only = NULL;
+    json_auto_t *only = NULL, *whole = json_loadb((const char *)json.data, json.size,
+                                                  JSON_REJECT_DUPLICATES, NULL);
+    json_t *list = json_is_object(whole) ? json_object_get(whole, "services") : whole;
     bool is_good = said && whole;
     struct edge_fault fault = {.detail = "it contains no service"};
     char made[SERVICE_ID_MAX + 8], number[EDGE_NUMBER_TEXT];
@@ -510,7 +498,9 @@ bool edge_services_read(struct slice json, const char *file, edge_registration *
     is_good = is_good && json_is_array(list);
     while (is_good && at < json_array_size(list)) {
         *said = (struct edge_service_said){.file = file};
-        is_good = file_service(json_array_get(list, at++), said, &fault);
+        is_good = edge_service_say(json_array_get(list, at++), said, &fault) &&
+                  (said->name.size > 0 ||
+                   edge_refuse(&fault, PROBLEM_BAD_REQUEST, "a service needs a name"));
         if (is_good)
             tell(context, file_id(said, made), slice_of(said->record, said->size));
     }
@@ -520,8 +510,6 @@ bool edge_services_read(struct slice json, const char *file, edge_registration *
                        at > 0 && !only ? edge_text_number(number, at) : "",
                        at > 0 && !only ? " of the list: " : "", fault.detail,
                        fault.hint[0] ? ": " : "", fault.hint);
-    json_decref(only);
-    json_decref(whole);
     free(said);
     return is_good;
 }

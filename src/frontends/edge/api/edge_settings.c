@@ -4,41 +4,36 @@
 
 static json_t *settings_value(const struct edge_setting *setting)
 {
-    json_t *list = json_array();
+    json_t *list;
 
-    if (!setting->is_list) {
-        json_decref(list);
-        if (setting->count == 0)
-            return json_null();
+    if (!setting->is_list && setting->count == 0)
+        return json_null();
+    if (!setting->is_list)
         return setting->is_plain ? json_loads(setting->items[0], JSON_DECODE_ANY, NULL)
                                  : edge_json_text(slice_text(setting->items[0]));
-    }
+    list = json_array();
     for (uint32_t i = 0; i < setting->count; i++)
-        (void)json_array_append_new(list, edge_json_text(slice_text(setting->items[i])));
+        edge_json_add(list, edge_json_text(slice_text(setting->items[i])));
     return list;
 }
 
 void edge_settings_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct edge_config *config = &answer->edge->config;
-    json_t *body = json_object(), *settings = json_object();
+    json_t *settings = json_object();
 
     for (uint32_t i = 0; i < config->setting_count; i++) {
         const struct edge_setting *setting = &config->settings[i];
-        json_t *shown = json_object();
 
-        edge_json_put(shown, "value", settings_value(setting));
-        edge_json_put(shown, "origin",
-                      setting->from ? edge_json_text(slice_text(setting->from))
-                                    : json_string("default"));
-        edge_json_put(shown, "needs_restart", json_boolean(setting->is_fixed));
-        if (setting->is_inert)
-            edge_json_put(shown, "has_effect", json_false());
-        edge_json_put(settings, setting->key, shown);
+        edge_json_put(settings, setting->key,
+                      EDGE_JSON({"value", settings_value(setting)},
+                                {"origin", setting->from ? edge_json_text(slice_text(setting->from))
+                                                         : json_string("default")},
+                                {"needs_restart", json_boolean(setting->is_fixed)},
+                                {"has_effect", setting->is_inert ? json_false() : NULL}));
     }
-    edge_json_put(body, "peer", edge_json_label(&config->name));
-    edge_json_put(body, "settings", settings);
-    edge_json_reply(answer, 200, result, body);
+    edge_json_reply(answer, 200, result,
+                    EDGE_JSON({"peer", edge_json_label(&config->name)}, {"settings", settings}));
 }
 
 /* --- changes */
@@ -79,19 +74,18 @@ static json_t *settings_changed(const struct edge_config *config, enum edge_chan
 
     for (uint32_t i = 0; i < config->setting_count; i++)
         if (config->settings[i].change == change)
-            (void)json_array_append_new(list, json_string(config->settings[i].key));
+            edge_json_add(list, json_string(config->settings[i].key));
     return list;
 }
 
 void edge_settings_changed(struct edge_answer *answer, const struct result *result)
 {
+    const struct buffer *why = &answer->slot->base.body;
     json_t *body = json_object();
 
     edge_json_put(body, "applied", settings_changed(&answer->edge->config, CHANGE_APPLIED));
     edge_json_put(body, "needs_restart", settings_changed(&answer->edge->config, CHANGE_WAITS));
-    if (answer->slot->base.body.size > 0)
-        edge_json_put(
-            body, "problem",
-            edge_json_text(slice_of(answer->slot->base.body.data, answer->slot->base.body.size)));
+    if (why->size > 0)
+        edge_json_put(body, "problem", edge_json_text(slice_of(why->data, why->size)));
     edge_json_reply(answer, 200, result, body);
 }

@@ -12,37 +12,33 @@
 /* The namespace of the path, or "_default". */
 enum edge_verdict edge_space_name(struct edge_call *call)
 {
-    if (slice_equal(call->parts[0], slice_text(SPACE_DEFAULT)))
-        call->slot->ns = edge_call_copy(call, call->parts[0]);
-    else if (!edge_path_ns(call, call->parts[0], &call->slot->ns))
-        return VERDICT_FAULT;
-    call->op->ns = call->slot->ns;
+    if (!slice_equal(call->parts[0], slice_text(SPACE_DEFAULT)))
+        return edge_call_ns(call) ? VERDICT_OP : VERDICT_FAULT;
+    call->op->ns = call->slot->ns = slice_text(SPACE_DEFAULT);
     return VERDICT_OP;
 }
 
 enum edge_verdict edge_space_list(struct edge_call *call)
 {
-    int sizes = edge_query_choice(call, "sizes", "false true");
+    bool is_valid = edge_query_flag(call, "sizes", &call->slot->is_verbose);
     int consistency = edge_query_choice(call, "consistency", "one quorum");
 
-    call->op->space.with_sizes = call->slot->is_verbose = sizes == 1;
+    call->op->space.with_sizes = call->slot->is_verbose;
     call->op->consistency = consistency == 1 ? CONSISTENCY_QUORUM : CONSISTENCY_DEFAULT;
-    return sizes == -2 || consistency == -2 ? VERDICT_FAULT : VERDICT_OP;
+    return !is_valid || consistency == -2 ? VERDICT_FAULT : VERDICT_OP;
 }
 
 enum edge_verdict edge_space_put(struct edge_call *call)
 {
-    int force = edge_query_choice(call, "force", "false true");
-    int dry_run = edge_query_choice(call, "dry_run", "false true");
-    int move = edge_query_choice(call, "move", "false true");
+    struct op_space *space = &call->op->space;
 
-    if (dry_run == -2 || move == -2)
+    if (!edge_query_flag(call, "move", &space->settings.is_moving) ||
+        !edge_query_flag(call, "dry_run", &space->is_dry_run) ||
+        !edge_query_flag(call, "force", &space->is_forced))
         return VERDICT_FAULT;
-    call->op->space.settings.is_moving = move == 1;
-    call->op->space.is_dry_run = call->slot->is_dry_run = dry_run == 1;
-    call->op->space.is_patch = call->head->method == EDGE_PATCH;
-    call->op->space.is_forced = force == 1;
-    return force != -2 ? edge_space_name(call) : VERDICT_FAULT;
+    call->slot->is_dry_run = space->is_dry_run;
+    space->is_patch = call->head->method == EDGE_PATCH;
+    return edge_space_name(call);
 }
 
 /* --- the body of a PUT */
@@ -201,6 +197,8 @@ static bool space_mark(struct op_space *space, const char *name)
 /* false: call->fault */
 static bool space_field(struct edge_call *call, const char *name, const json_t *value)
 {
+    const struct space_settings *own = &call->op->space.settings;
+    bool is_default = slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT));
     const char *wanted;
     char text[40];
 
@@ -218,38 +216,31 @@ static bool space_field(struct edge_call *call, const char *name, const json_t *
         return true;
     wanted = space_is_history(name) ? space_set_history(&call->op->space, name, value)
                                     : space_set(&call->op->space.settings, name, value);
-    if (call->op->space.settings.eviction && call->op->space.settings.quota >= SPACE_QUOTA_TTL_ONLY)
+    if (own->eviction && own->quota >= SPACE_QUOTA_TTL_ONLY)
         wanted = "combined only with a quota below 4 EiB";
-    if ((call->op->space.settings.set & SPACE_QUOTA || call->op->space.history_ms) &&
-        slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT)))
+    if ((own->set & SPACE_QUOTA || call->op->space.history_ms) && is_default)
         wanted = "set for one namespace at a time, not for _default";
-    if (call->op->space.settings.conflict == CONFLICT_STRONG &&
-        slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT)))
+    if (own->conflict == CONFLICT_STRONG && is_default)
         wanted = "set to \"strong\" for one namespace at a time, not for _default";
-    if (space_is_together(&call->op->space.settings) &&
-        slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT)))
+    if (space_is_together(own) && is_default)
         wanted = "set to \"together\" for one namespace at a time, not for _default";
-    if (wanted)
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "the setting \"", text, "\" must be ",
-                              wanted);
-    return wanted == NULL;
+    return !wanted || edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "the setting \"", text,
+                                  "\" must be ", wanted);
 }
 
 enum edge_verdict edge_space_body(struct edge_call *call, struct slice body)
 {
-    json_t *json = edge_json_read(call, body), *value;
-    bool is_good = json != NULL;
+    json_auto_t *json = edge_json_read(call, body);
     const char *name;
+    json_t *value;
 
-    call->op->space.settings =
-        (struct space_settings){.is_moving = call->op->space.settings.is_moving};
     json_object_foreach(json, name, value)
     {
-        is_good = is_good && space_field(call, name, value);
+        if (!space_field(call, name, value))
+            return VERDICT_FAULT;
     }
-    json_decref(json);
     call->slot->is_past = call->op->space.history_ms > 0;
-    return is_good ? VERDICT_OP : VERDICT_FAULT;
+    return json ? VERDICT_OP : VERDICT_FAULT;
 }
 
 /* --- answers */
@@ -263,12 +254,11 @@ static void space_put_history(json_t *object, const struct result_space *space)
                   space->history_bytes ? edge_json_number(space->history_bytes) : json_null());
     if (space->history_ms == 0)
         return;
-    edge_json_put(object, "history_since",
-                  space->since_ms ? edge_json_time(space->since_ms) : json_null());
+    edge_json_put(object, "history_since", edge_json_time_or_null(space->since_ms));
     edge_json_put(object, "history_used_bytes", edge_json_number(space->history_used));
 }
 
-static json_t *space_json(const struct result_space *space)
+static json_t *space_json(const struct result_space *space, bool is_sized)
 {
     const struct space_settings *full = &space->full;
     json_t *object = json_object(), *own = json_array();
@@ -296,15 +286,19 @@ static json_t *space_json(const struct result_space *space)
     edge_json_put(object, "eviction", json_string(space_evictions[full->eviction]));
     for (size_t i = 0; i < sizeof space_bits / sizeof space_bits[0]; i++)
         if (space->own.set & space_bits[i].bit)
-            (void)json_array_append_new(own, json_string(space_bits[i].name));
+            edge_json_add(own, json_string(space_bits[i].name));
     if (space->own.placement == PLACEMENT_TOGETHER)
-        (void)json_array_append_new(own, json_string("placement"));
+        edge_json_add(own, json_string("placement"));
     if (space->own.quota)
-        (void)json_array_append_new(own, json_string("quota_bytes"));
+        edge_json_add(own, json_string("quota_bytes"));
     if (space->own.eviction != EVICTION_NONE)
-        (void)json_array_append_new(own, json_string("eviction"));
+        edge_json_add(own, json_string("eviction"));
     space_put_history(object, space);
     edge_json_put(object, "set", own);
+    if (is_sized) {
+        edge_json_put(object, "keys", edge_json_number(space->keys));
+        edge_json_put(object, "bytes", edge_json_number(space->bytes));
+    }
     return object;
 }
 
@@ -396,9 +390,12 @@ static const struct edge_refusal space_refusals[] = {
     {STATUS_FULL, PROBLEM_CONFLICT, "at most 256 namespaces can have their own settings", NULL},
     {0}};
 
-static void space_refuse(struct edge_answer *answer, const struct result *result)
+bool edge_space_refuse(struct edge_answer *answer, const struct result *result)
 {
     struct edge_fault fault;
+
+    if (result->status == STATUS_OK)
+        return false;
 
     if (result->status == STATUS_CONFLICT && result->since_ms != 0) {
         edge_fault_set(&fault, PROBLEM_CONFLICT, "this change needs a namespace without history",
@@ -426,51 +423,31 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
         edge_fault_of_result(&fault, result);
     }
     edge_answer_fault(answer, &fault, result);
+    return true;
 }
 
 void edge_space_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body;
+    bool is_new = result->is_created && result->kind == OP_SPACE_PUT;
 
-    if (answer->slot->is_dry_run && result->status == STATUS_OK) {
+    if (space_refuse_history(answer, result) || edge_space_refuse(answer, result))
+        return;
+    if (answer->slot->is_dry_run)
         edge_answer_no_content(answer, NULL);
-        return;
-    }
-    if (space_refuse_history(answer, result))
-        return;
-    if (result->status != STATUS_OK || result->spaces.count == 0) {
-        space_refuse(answer, result);
-        return;
-    }
-    body = space_json(&result->spaces.items[0]);
-    edge_json_reply(answer, result->is_created && result->kind == OP_SPACE_PUT ? 201 : 200, result,
-                    body);
-}
-
-static json_t *space_sized(const struct result_space *space, bool is_sized)
-{
-    json_t *object = space_json(space);
-
-    if (is_sized) {
-        edge_json_put(object, "keys", edge_json_number(space->keys));
-        edge_json_put(object, "bytes", edge_json_number(space->bytes));
-    }
-    return object;
+    else if (result->spaces.count == 0)
+        edge_answer_refuse(answer, result);
+    else
+        edge_json_reply(answer, is_new ? 201 : 200, result,
+                        space_json(result->spaces.items, false));
 }
 
 void edge_space_list_reply(struct edge_answer *answer, const struct result *result)
 {
     bool is_sized = answer->slot->is_verbose;
-    json_t *body, *rows;
+    json_t *body = json_object(), *rows = json_array();
 
-    if (result->status != STATUS_OK) {
-        space_refuse(answer, result);
-        return;
-    }
-    body = json_object();
-    rows = json_array();
     for (uint32_t i = 0; i < result->spaces.count; i++)
-        (void)json_array_append_new(rows, space_sized(&result->spaces.items[i], is_sized));
+        edge_json_add(rows, space_json(&result->spaces.items[i], is_sized));
     edge_json_put(body, "namespaces", rows);
     if (is_sized) {
         edge_json_put(body, "counting", json_boolean(result->spaces.is_counting));
@@ -478,13 +455,4 @@ void edge_space_list_reply(struct edge_answer *answer, const struct result *resu
         edge_json_put(body, "truncated", json_boolean(result->spaces.is_partial));
     }
     edge_json_reply(answer, 200, result, body);
-}
-
-void edge_space_delete_reply(struct edge_answer *answer, const struct result *result)
-{
-    if (result->status != STATUS_OK) {
-        space_refuse(answer, result);
-        return;
-    }
-    edge_answer_no_content(answer, result);
 }

@@ -28,10 +28,10 @@ enum edge_verdict edge_sql(struct edge_call *call)
     static const uint32_t TIMEOUTS[2] = {1, SQL_TIMEOUT_MAX_MS};
     struct http_slot *slot = call->slot;
     struct op *op = call->op;
-    int partial = edge_query_choice(call, "partial", "true false");
 
     *op = (struct op){.kind = OP_SQL};
-    if (partial == -2 || !edge_query_duration(call, "timeout", TIMEOUTS, &op->timeout_ms) ||
+    if (!edge_query_flag(call, "partial", &op->sql.is_partial) ||
+        !edge_query_duration(call, "timeout", TIMEOUTS, &op->timeout_ms) ||
         !sql_parse_split(call) || !edge_query_at(call))
         return VERDICT_FAULT;
     if (slot->sends_msgpack)
@@ -39,9 +39,7 @@ enum edge_verdict edge_sql(struct edge_call *call)
     if (call->token)
         op->sql.scope =
             edge_call_copy(call, slice_of(call->token->prefix, call->token->prefix_size));
-    op->sql.is_partial = partial == 0;
     op->sql.has_progress = slot->is_lines = edge_accepts(call, "application/x-ndjson");
-    slot->is_http10 = call->head->is_http10;
     slot->is_stream = true;
     return VERDICT_OP;
 }
@@ -79,12 +77,11 @@ static enum edge_verdict sql_check(struct edge_call *call, json_t *request)
 
 enum edge_verdict edge_sql_body(struct edge_call *call, struct slice body)
 {
-    json_t *request = edge_json_read(call, body);
+    json_auto_t *request = edge_json_read(call, body);
     enum edge_verdict verdict = request ? sql_check(call, request) : VERDICT_FAULT;
 
     if (!request)
         edge_fault_hint(call->fault, "send {\"sql\": \"SELECT ...\"}", NULL);
-    json_decref(request);
     call->op->sql.body = body;
     return verdict;
 }
@@ -273,11 +270,12 @@ void edge_indexes_reply(struct edge_answer *answer, const struct result *result)
     for (uint32_t i = 0; i < result->indexes.count; i++) {
         const struct result_index *index = &result->indexes.items[i];
 
-        (void)json_array_append_new(
-            list, json_pack("{sosossso}", "ns", edge_json_text(index->ns), "field",
-                            edge_json_text(index->field), "state",
-                            index->progress == SQL_SHARE_ALL ? "ready" : "building", "progress",
-                            edge_json_thousandths(index->progress / 10)));
+        edge_json_add(
+            list,
+            EDGE_JSON(
+                {"ns", edge_json_text(index->ns)}, {"field", edge_json_text(index->field)},
+                {"state", json_string(index->progress == SQL_SHARE_ALL ? "ready" : "building")},
+                {"progress", edge_json_thousandths(index->progress / 10)}));
     }
     edge_json_reply(answer, answer->slot->is_echo ? 202 : 200, result,
                     json_pack("{so}", "indexes", list));

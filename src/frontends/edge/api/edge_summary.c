@@ -86,15 +86,9 @@ static const char *edge_summary_health(const struct result_cluster *cluster,
 static void edge_warn(json_t *warnings, bool is_true, const char *code, const char *text,
                       const char *next)
 {
-    json_t *warning;
-
-    if (!is_true)
-        return;
-    warning = json_object();
-    edge_json_put(warning, "code", json_string(code));
-    edge_json_put(warning, "text", json_string(text));
-    edge_json_put(warning, "next", json_string(next));
-    (void)json_array_append_new(warnings, warning);
+    if (is_true)
+        edge_json_add(warnings, EDGE_JSON({"code", json_string(code)}, {"text", json_string(text)},
+                                          {"next", json_string(next)}));
 }
 
 static void edge_warn_parted(json_t *warnings, const struct result_cluster *c)
@@ -358,14 +352,11 @@ static json_t *edge_summary_forget(const struct result_cluster *c)
         [FORGET_OWNERS] = "another replica of its partitions, which is also unavailable",
         [FORGET_ACKS] = "the agreement of a majority",
         [FORGET_NEW_OWNERS] = "the other peers to finish taking over its data"};
-    json_t *forget;
 
     if (c->forget_wait == FORGET_NOBODY)
         return json_null();
-    forget = json_object();
-    edge_json_put(forget, "peer", edge_json_label(&c->forget_name));
-    edge_json_put(forget, "waits_for", json_string(waits[c->forget_wait]));
-    return forget;
+    return EDGE_JSON({"peer", edge_json_label(&c->forget_name)},
+                     {"waits_for", json_string(waits[c->forget_wait])});
 }
 
 /* The first of those who are dead or forgotten and still on the list. */
@@ -374,35 +365,25 @@ static json_t *edge_summary_away(const struct result_cluster *c)
     json_t *names = json_array();
 
     for (uint32_t i = 0; i < c->away_count && i < CLUSTER_AWAY_MAX; i++)
-        (void)json_array_append_new(names, edge_json_label(&c->away[i]));
+        edge_json_add(names, edge_json_label(&c->away[i]));
     return names;
 }
 
 static json_t *edge_summary_counts(const struct result_cluster *c)
 {
-    json_t *counts = json_object();
-
-    edge_json_put(counts, "alive", json_integer(c->alive));
-    edge_json_put(counts, "suspect", json_integer(c->suspect));
-    edge_json_put(counts, "dead", json_integer(c->dead));
-    edge_json_put(counts, "left", json_integer(c->left));
-    edge_json_put(counts, "joining", json_integer(c->joining));
-    edge_json_put(counts, "active", json_integer(c->active));
-    edge_json_put(counts, "leaving", json_integer(c->leaving));
-    edge_json_put(counts, "weighing", json_integer(c->weighing));
-    edge_json_put(counts, "forgotten", json_integer(c->forgotten));
-    return counts;
+    return EDGE_JSON({"alive", json_integer(c->alive)}, {"suspect", json_integer(c->suspect)},
+                     {"dead", json_integer(c->dead)}, {"left", json_integer(c->left)},
+                     {"joining", json_integer(c->joining)}, {"active", json_integer(c->active)},
+                     {"leaving", json_integer(c->leaving)}, {"weighing", json_integer(c->weighing)},
+                     {"forgotten", json_integer(c->forgotten)});
 }
 
 static json_t *edge_summary_key(const struct result_cluster *c)
 {
-    json_t *key = json_object();
-
-    edge_json_put(key, "ours", edge_json_u64(c->key_id_ours));
-    edge_json_put(key, "foreign", c->key_id_seen ? edge_json_u64(c->key_id_seen) : json_null());
-    edge_json_put(key, "foreign_from",
-                  c->key_id_seen ? edge_json_address(&c->key_from) : json_null());
-    return key;
+    return EDGE_JSON(
+        {"ours", edge_json_u64(c->key_id_ours)},
+        {"foreign", c->key_id_seen ? edge_json_u64(c->key_id_seen) : json_null()},
+        {"foreign_from", c->key_id_seen ? edge_json_address(&c->key_from) : json_null()});
 }
 
 /* Each cell goes by the first bits that the ids of its peers share, as text. */
@@ -430,7 +411,7 @@ json_t *edge_cells_json(const struct result *result)
             edge_json_put(object, "dead", json_integer(cell->dead));
             edge_json_put(object, "left", json_integer(cell->left));
         }
-        (void)json_array_append_new(cells, object);
+        edge_json_add(cells, object);
     }
     return cells;
 }
@@ -438,41 +419,31 @@ json_t *edge_cells_json(const struct result *result)
 /* Rows that wait to be collected, and the owner they wait for. */
 static json_t *edge_summary_tombstones(const struct result_cluster *c)
 {
-    json_t *tombstones = json_object();
     const struct label *absent = &c->tombstones_absent;
 
-    edge_json_put(tombstones, "count", json_integer((json_int_t)c->tombstones));
-    edge_json_put(tombstones, "waiting_for",
-                  absent->size ? json_stringn(absent->text, absent->size) : json_null());
-    return tombstones;
+    return EDGE_JSON(
+        {"count", json_integer((json_int_t)c->tombstones)},
+        {"waiting_for", absent->size ? json_stringn(absent->text, absent->size) : json_null()});
 }
 
 /* Writes some owner lacks, and since when. */
 static json_t *edge_summary_hints(const struct result_cluster *c)
 {
-    json_t *hints = json_object();
-
-    edge_json_put(hints, "pending", json_integer(c->hints));
-    edge_json_put(hints, "dropped", json_integer((json_int_t)c->hints_dropped));
-    edge_json_put(hints, "waiting_for",
-                  c->hints_for.size ? edge_json_label(&c->hints_for) : json_null());
-    edge_json_put(hints, "lag_s", edge_json_thousandths(c->unconfirmed_ms));
-    return hints;
+    return EDGE_JSON(
+        {"pending", json_integer(c->hints)},
+        {"dropped", json_integer((json_int_t)c->hints_dropped)},
+        {"waiting_for", c->hints_for.size ? edge_json_label(&c->hints_for) : json_null()},
+        {"lag_s", edge_json_thousandths(c->unconfirmed_ms)});
 }
 
 /* Keys by live copies. */
 static json_t *edge_summary_copies(const struct result_copies *copies)
 {
-    json_t *keys = json_object();
-
-    edge_json_put(keys, "total",
-                  edge_json_number(copies->full + copies->fewer + copies->single + copies->none));
-    edge_json_put(keys, "full", edge_json_number(copies->full));
-    edge_json_put(keys, "fewer", edge_json_number(copies->fewer));
-    edge_json_put(keys, "single", edge_json_number(copies->single));
-    edge_json_put(keys, "none", edge_json_number(copies->none));
-    edge_json_put(keys, "about", json_boolean(copies->is_about));
-    return keys;
+    return EDGE_JSON(
+        {"total", edge_json_number(copies->full + copies->fewer + copies->single + copies->none)},
+        {"full", edge_json_number(copies->full)}, {"fewer", edge_json_number(copies->fewer)},
+        {"single", edge_json_number(copies->single)}, {"none", edge_json_number(copies->none)},
+        {"about", json_boolean(copies->is_about)});
 }
 
 /* The namespaces in which requests with the default consistency fail for some keys. */
@@ -480,41 +451,32 @@ static json_t *edge_summary_outages(const struct result_outage *outage)
 {
     json_t *spaces = json_array();
 
-    for (uint32_t i = 0; i < outage->space_count; i++) {
-        json_t *space = json_object();
-
-        edge_json_put(space, "namespace", edge_json_text(outage->spaces[i].ns));
-        edge_json_put(space, "partitions", json_integer(outage->spaces[i].partitions));
-        edge_json_put(space, "unreadable", json_integer(outage->spaces[i].unreadable));
-        edge_json_put(space, "unwritable", json_integer(outage->spaces[i].unwritable));
-        edge_json_put(space, "unrepairable", json_integer(outage->spaces[i].unrepairable));
-        (void)json_array_append_new(spaces, space);
-    }
+    for (uint32_t i = 0; i < outage->space_count; i++)
+        edge_json_add(spaces,
+                      EDGE_JSON({"namespace", edge_json_text(outage->spaces[i].ns)},
+                                {"partitions", json_integer(outage->spaces[i].partitions)},
+                                {"unreadable", json_integer(outage->spaces[i].unreadable)},
+                                {"unwritable", json_integer(outage->spaces[i].unwritable)},
+                                {"unrepairable", json_integer(outage->spaces[i].unrepairable)}));
     return spaces;
 }
 
 static json_t *edge_summary_scrub(const struct result_cluster *c)
 {
-    json_t *scrub = json_object();
-
-    edge_json_put(scrub, "age_s", json_integer((json_int_t)c->scrub_age_s));
-    edge_json_put(scrub, "verified", json_integer((json_int_t)c->scrub_rows));
-    edge_json_put(scrub, "corrupt", json_integer((json_int_t)c->rows_corrupt));
-    edge_json_put(scrub, "repaired", json_integer((json_int_t)c->rows_repaired));
-    edge_json_put(scrub, "quarantined", json_integer((json_int_t)c->rows_quarantined));
-    return scrub;
+    return EDGE_JSON({"age_s", json_integer((json_int_t)c->scrub_age_s)},
+                     {"verified", json_integer((json_int_t)c->scrub_rows)},
+                     {"corrupt", json_integer((json_int_t)c->rows_corrupt)},
+                     {"repaired", json_integer((json_int_t)c->rows_repaired)},
+                     {"quarantined", json_integer((json_int_t)c->rows_quarantined)});
 }
 
 /* Tables and locks with leases; those this peer has ended, and when it last did. */
 static json_t *edge_summary_leases(const struct result_cluster *c)
 {
-    json_t *leases = json_object();
-
-    edge_json_put(leases, "tables", json_integer((json_int_t)c->lease_tables));
-    edge_json_put(leases, "ended", json_integer((json_int_t)c->leases_ended));
-    edge_json_put(leases, "ended_s",
-                  c->leases_ended ? json_integer((json_int_t)c->lease_ended_s) : json_null());
-    return leases;
+    return EDGE_JSON(
+        {"tables", json_integer((json_int_t)c->lease_tables)},
+        {"ended", json_integer((json_int_t)c->leases_ended)},
+        {"ended_s", c->leases_ended ? json_integer((json_int_t)c->lease_ended_s) : json_null()});
 }
 
 void edge_summary_reply(struct edge_answer *answer, const struct result *result)
@@ -556,8 +518,7 @@ void edge_summary_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(body, "key", edge_summary_key(c));
     edge_json_put(body, "forgetting", edge_summary_forget(c));
     edge_json_put(body, "away", edge_summary_away(c));
-    edge_json_put(body, "last_loss",
-                  c->last_loss_ms ? edge_json_time(c->last_loss_ms) : json_null());
+    edge_json_put(body, "last_loss", edge_json_time_or_null(c->last_loss_ms));
     edge_json_put(body, "scrub", edge_summary_scrub(c));
     edge_json_put(body, "warnings",
                   edge_summary_warnings(answer->edge, c, edge_summary_other_cells(result)));

@@ -43,19 +43,21 @@ enum edge_verdict edge_table_get(struct edge_call *call)
     return VERDICT_OP;
 }
 
+static json_t *table_state(const struct edge_answer *answer, const struct table *table,
+                           uint64_t revision)
+{
+    return EDGE_JSON({"revision", edge_json_decimal(revision)},
+                     {"entries", edge_table_entries(table, answer->slot->prefix)});
+}
+
 void edge_table_reply(struct edge_answer *answer, const struct result *result)
 {
     SCRATCH struct table table;
-    json_t *body;
 
-    if (!table_open(result, &table)) {
+    if (table_open(result, &table))
+        edge_json_reply(answer, 200, result, table_state(answer, &table, result->revision));
+    else
         edge_txn_mismatch(answer, result);
-        return;
-    }
-    body = json_object();
-    edge_json_put(body, "revision", edge_txn_revision(result->revision));
-    edge_json_put(body, "entries", edge_table_entries(&table, answer->slot->prefix));
-    edge_json_reply(answer, 200, result, body);
 }
 
 /* --- what happens */
@@ -77,21 +79,20 @@ static bool watch_wait(struct http_slot *slot, const struct result *result)
 static void watch_tell(struct edge_answer *answer, const struct table *table, uint64_t revision)
 {
     struct table_watch *watch = answer->slot->route_data;
-    json_t *events, *event, *state;
+    json_auto_t *events = NULL;
+    json_t *event;
     size_t i;
 
     if (watch->next == 0 || watch->next <= table->compacted ||
         (revision == 0 && watch->next > 1)) { /* it is gone, and nobody knows since when */
-        state = json_object();
-        edge_json_put(state, "revision", edge_txn_revision(revision));
-        edge_json_put(state, "entries", edge_table_entries(table, answer->slot->prefix));
-        edge_stream_event(answer, "reset", edge_txn_revision(revision), state);
+        edge_stream_event(answer, "reset", edge_json_decimal(revision),
+                          table_state(answer, table, revision));
         return;
     }
     events = edge_table_events(table, answer->slot->prefix, watch->next - 1);
     json_array_foreach(events, i, event)
     {
-        json_t *name = json_incref(json_object_get(event, "event"));
+        json_auto_t *name = json_incref(json_object_get(event, "event"));
         json_t *id = json_object_get(event, "revision");
         json_t *next = json_object_get(json_array_get(events, i + 1), "revision");
 
@@ -99,9 +100,7 @@ static void watch_tell(struct edge_answer *answer, const struct table *table, ui
         /* One change has one revision: whoever comes back behind it has seen all of it. */
         edge_stream_event(answer, json_string_value(name),
                           json_equal(id, next) ? NULL : json_incref(id), json_incref(event));
-        json_decref(name);
     }
-    json_decref(events);
 }
 
 /* There is no table: can there be one, in such a namespace? A request that asks nothing says so. */
@@ -166,7 +165,6 @@ enum edge_verdict edge_table_watch(struct edge_call *call)
     watch->next += since.size > 0;
     watch->edge = call->edge;
     watch->op = *call->op;
-    slot->is_http10 = call->head->is_http10;
     slot->is_stream = true;
     slot->is_lines = edge_accepts(call, "application/x-ndjson");
     return edge_call_steps(call, &watch->flow, watch_step);

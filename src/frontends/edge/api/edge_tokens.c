@@ -12,12 +12,6 @@ enum edge_verdict edge_tokens_list(struct edge_call *call)
     return VERDICT_OP;
 }
 
-enum edge_verdict edge_tokens_add(struct edge_call *call)
-{
-    call->op->tokens.step = TOKENS_CREATE;
-    return VERDICT_OP;
-}
-
 /* Whether nobody could make or revoke tokens any more without this one, while others are still
  * asked for. Who comes by the Unix socket needs none, and can undo it. */
 static bool tokens_is_last_admin(const struct edge_call *call, uint64_t id)
@@ -129,23 +123,21 @@ static bool tokens_lock_out(const struct edge_call *call)
 
 enum edge_verdict edge_tokens_body(struct edge_call *call, struct slice body)
 {
-    json_t *json = edge_json_read(call, body), *value;
-    const char *name, *wrong = NULL;
-    char field[40] = "";
+    json_auto_t *json = edge_json_read(call, body);
+    const char *name, *wrong;
+    json_t *value;
+    char field[40];
 
     if (!json)
         return VERDICT_FAULT;
+    call->op->tokens.step = TOKENS_CREATE;
     json_object_foreach(json, name, value)
     {
-        if (wrong)
-            break;
-        wrong = tokens_field(call, name, value);
-        edge_text_copy(field, sizeof field, slice_text(name));
+        if ((wrong = tokens_field(call, name, value)))
+            return edge_call_fault(call, PROBLEM_BAD_REQUEST, "the field \"",
+                                   edge_text_copy(field, sizeof field, slice_text(name)),
+                                   "\" must be ", wrong);
     }
-    json_decref(json);
-    if (wrong)
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "the field \"", field, "\" must be ",
-                               wrong);
     if (call->op->tokens.name.size == 0 || call->op->tokens.scopes == 0)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "a token needs a name and scopes");
     if (call->op->tokens.prefix.size > 0 && call->op->tokens.scopes & ~(TOKEN_READ | TOKEN_WRITE))
@@ -165,19 +157,17 @@ enum edge_verdict edge_tokens_body(struct edge_call *call, struct slice body)
 
 static json_t *token_json(const struct token *token)
 {
-    json_t *object = json_object(), *scopes = json_array();
+    json_t *scopes = json_array();
 
     for (unsigned i = 0; i < 4; i++)
         if (token->scopes >> i & 1)
-            (void)json_array_append_new(scopes, json_string(scope_names[i]));
-    edge_json_put(object, "id", edge_json_u64(token_id(token)));
-    edge_json_put(object, "name", edge_json_text(slice_of(token->name, token->name_size)));
-    edge_json_put(object, "scopes", scopes);
-    edge_json_put(object, "prefix", edge_json_text(slice_of(token->prefix, token->prefix_size)));
-    edge_json_put(object, "created", edge_json_time(token->made_ms));
-    edge_json_put(object, "expires",
-                  token->expires_ms ? edge_json_time(token->expires_ms) : json_null());
-    return object;
+            edge_json_add(scopes, json_string(scope_names[i]));
+    return EDGE_JSON({"id", edge_json_u64(token_id(token))},
+                     {"name", edge_json_text(slice_of(token->name, token->name_size))},
+                     {"scopes", scopes},
+                     {"prefix", edge_json_text(slice_of(token->prefix, token->prefix_size))},
+                     {"created", edge_json_time(token->made_ms)},
+                     {"expires", edge_json_time_or_null(token->expires_ms)});
 }
 
 void edge_tokens_reply(struct edge_answer *answer, const struct result *result)
@@ -203,12 +193,10 @@ void edge_tokens_reply(struct edge_answer *answer, const struct result *result)
         edge_json_reply(answer, 201, result, body);
         return;
     }
-    body = json_object();
     rows = json_array();
     for (uint32_t i = 0; i < result->tokens.count; i++)
-        (void)json_array_append_new(rows, token_json(&result->tokens.items[i]));
-    edge_json_put(body, "tokens", rows);
-    edge_json_reply(answer, 200, result, body);
+        edge_json_add(rows, token_json(&result->tokens.items[i]));
+    edge_json_reply(answer, 200, result, EDGE_JSON({"tokens", rows}));
 }
 
 /* --- the routes under /v1/s3/keys. The client chooses the id and the secret of an
@@ -251,10 +239,9 @@ enum edge_verdict edge_s3_key(struct edge_call *call)
 
 enum edge_verdict edge_s3_key_body(struct edge_call *call, struct slice body)
 {
-    json_t *key = edge_json_read(call, body);
+    json_auto_t *key = edge_json_read(call, body);
     const char *name = "", *secret = "", *bucket = NULL;
     struct buffer *stored = &call->slot->base.body;
-    enum edge_verdict verdict = VERDICT_OP;
     int is_read_only = 0;
 
     if (!key)
@@ -262,31 +249,28 @@ enum edge_verdict edge_s3_key_body(struct edge_call *call, struct slice body)
     if (json_unpack(key, "{s:s, s:s, s?s, s?b !}", "name", &name, "secret_access_key", &secret,
                     "bucket", &bucket, "read_only", &is_read_only) != 0 ||
         strlen(name) > TOKEN_NAME_MAX || !name[0] || !edge_is_utf8(slice_text(name)))
-        verdict = edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                  "an access key needs a `name` of 1 to 64 bytes and a "
-                                  "`secret_access_key`, and may have `bucket` and `read_only`");
-    else if (!key_is_word(slice_text(secret), SECRET_SIZE_MIN, ""))
-        verdict = edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                  "the secret must be 8 to 128 visible ASCII characters");
-    else if (bucket && !edge_ns_check(call->fault, slice_text(bucket)))
-        verdict = VERDICT_FAULT;
-    else if (!edge_json_dump(stored, key))
-        verdict = edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
-    json_decref(key);
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "an access key needs a `name` of 1 to 64 bytes and a "
+                               "`secret_access_key`, and may have `bucket` and `read_only`");
+    if (!key_is_word(slice_text(secret), SECRET_SIZE_MIN, ""))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "the secret must be 8 to 128 visible ASCII characters");
+    if (bucket && !edge_ns_check(call->fault, slice_text(bucket)))
+        return VERDICT_FAULT;
+    if (!edge_json_dump(stored, key))
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
     call->op->kv.body = slice_of(stored->data, stored->size);
-    return verdict;
+    return VERDICT_OP;
 }
 
 static json_t *key_json(struct slice id, struct slice stored, uint64_t created_ms)
 {
-    json_t *key = json_loadb((const char *)stored.data, stored.size, 0, NULL);
-    json_t *shown = json_pack(
-        "{s:o, s:O?, s:O?, s:b, s:o}", "access_key_id", edge_json_text(id), "name",
-        json_object_get(key, "name"), "bucket", json_object_get(key, "bucket"), "read_only",
-        json_is_true(json_object_get(key, "read_only")), "created", edge_json_time(created_ms));
+    json_auto_t *key = json_loadb((const char *)stored.data, stored.size, 0, NULL);
 
-    json_decref(key);
-    return shown;
+    return json_pack("{s:o, s:O?, s:O?, s:b, s:o}", "access_key_id", edge_json_text(id), "name",
+                     json_object_get(key, "name"), "bucket", json_object_get(key, "bucket"),
+                     "read_only", json_is_true(json_object_get(key, "read_only")), "created",
+                     edge_json_time(created_ms));
 }
 
 void edge_s3_key_reply(struct edge_answer *answer, const struct result *result)
@@ -324,8 +308,7 @@ void edge_s3_keys_reply(struct edge_answer *answer, const struct result *result)
     for (uint32_t i = 0; i < result->list.item_count; i++) {
         const struct result_item *item = &result->list.items[i];
 
-        (void)json_array_append_new(keys,
-                                    key_json(item->key, item->value.body, item->value.modified_ms));
+        edge_json_add(keys, key_json(item->key, item->value.body, item->value.modified_ms));
     }
     edge_json_reply(answer, 200, result,
                     json_pack("{s:o, s:b}", "keys", keys, "truncated", result->list.is_truncated));

@@ -71,44 +71,41 @@ static json_t *trace_hop(const struct route_hop *hop)
                  {ROLE_REPLICA, "replica"},
                  {ROLE_HINT, "hint"},
                  {ROLE_FAILED, "failed"}};
-    json_t *object = json_object(), *list = json_array();
+    json_t *list = json_array();
 
     for (unsigned i = 0; i < sizeof roles / sizeof roles[0]; i++)
         if (hop->roles & roles[i].role)
-            (void)json_array_append_new(list, json_string(roles[i].name));
-    edge_json_put(object, "peer", edge_json_label(&hop->name));
-    edge_json_put(object, "roles", list);
-    edge_json_put(object, "ms", hop->took_us ? edge_json_thousandths(hop->took_us) : json_null());
-    return object;
+            edge_json_add(list, json_string(roles[i].name));
+    return EDGE_JSON({"peer", edge_json_label(&hop->name)}, {"roles", list},
+                     {"ms", hop->took_us ? edge_json_thousandths(hop->took_us) : json_null()});
 }
 
 static json_t *trace_json(const struct edge_traced *kept)
 {
-    json_t *object = json_object(), *hops = json_array();
+    json_t *hops = json_array();
 
-    edge_json_put(object, "id", edge_json_hex(kept->id.bytes, sizeof kept->id.bytes));
-    edge_json_put(object, "at", edge_json_time(kept->wall_ms));
-    edge_json_put(object, "method", json_string(edge_trace_method(kept)));
-    edge_json_put(object, "route", json_string(kept->route->pattern));
-    edge_json_put(object, "path", edge_json_text(slice_of(kept->path, kept->path_size)));
-    edge_json_put(object, "status", json_integer(kept->status));
-    edge_json_put(object, "ms", edge_json_thousandths(kept->took_us));
     for (unsigned i = 0; i < kept->hop_count; i++)
-        (void)json_array_append_new(hops, trace_hop(&kept->hops[i]));
-    edge_json_put(object, "peers", hops);
-    return object;
+        edge_json_add(hops, trace_hop(&kept->hops[i]));
+
+    return EDGE_JSON({"id", edge_json_hex(kept->id.bytes, sizeof kept->id.bytes)},
+                     {"at", edge_json_time(kept->wall_ms)},
+                     {"method", json_string(edge_trace_method(kept))},
+                     {"route", json_string(kept->route->pattern)},
+                     {"path", edge_json_text(slice_of(kept->path, kept->path_size))},
+                     {"status", json_integer(kept->status)},
+                     {"ms", edge_json_thousandths(kept->took_us)}, {"peers", hops});
 }
 
 void edge_traces_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct edge_traces *traces = &http_peer(answer->edge)->traces;
-    json_t *body = json_object(), *list = json_array();
+    json_t *list = json_array();
 
     for (uint64_t i = traces->count; i > 0 && traces->count - i < TRACES_MAX; i--)
-        (void)json_array_append_new(list, trace_json(&traces->items[(i - 1) % TRACES_MAX]));
-    edge_json_put(body, "peer", edge_json_label(&answer->edge->config.name));
-    edge_json_put(body, "traces", list);
-    edge_json_reply(answer, 200, result, body);
+        edge_json_add(list, trace_json(&traces->items[(i - 1) % TRACES_MAX]));
+    edge_json_reply(
+        answer, 200, result,
+        EDGE_JSON({"peer", edge_json_label(&answer->edge->config.name)}, {"traces", list}));
 }
 
 /* --- requests that were traced, as spans for a collector: OTLP in JSON, whose ids are in
@@ -125,19 +122,7 @@ void edge_traces_reply(struct edge_answer *answer, const struct result *result)
 
 static void otlp_attribute(json_t *list, const char *key, const char *type, json_t *value)
 {
-    json_t *attribute = json_object(), *typed = json_object();
-
-    edge_json_put(typed, type, value);
-    edge_json_put(attribute, "key", json_string(key));
-    edge_json_put(attribute, "value", typed);
-    (void)json_array_append_new(list, attribute);
-}
-
-static json_t *otlp_count(uint64_t number)
-{
-    char text[EDGE_NUMBER_TEXT];
-
-    return json_string(edge_text_number(text, number));
+    edge_json_add(list, EDGE_JSON({"key", json_string(key)}, {"value", EDGE_JSON({type, value})}));
 }
 
 /* A number that no other span has. */
@@ -151,31 +136,28 @@ static uint64_t otlp_span(const struct edge_traced *kept, unsigned hop)
 static json_t *otlp_begin(const struct edge_traced *kept, unsigned hop, uint64_t took_us)
 {
     uint64_t end = kept->wall_ms * 1000 - (kept->took_us - took_us) / 2;
-    json_t *span = json_object();
 
-    edge_json_put(span, "traceId", edge_json_hex(kept->id.bytes, sizeof kept->id.bytes));
-    edge_json_put(span, "spanId", edge_json_u64(otlp_span(kept, hop)));
-    edge_json_put(span, "startTimeUnixNano", otlp_count((end - took_us) * 1000));
-    edge_json_put(span, "endTimeUnixNano", otlp_count(end * 1000));
-    edge_json_put(span, "kind", json_integer(hop ? KIND_INTERNAL : KIND_SERVER));
-    return span;
+    return EDGE_JSON({"traceId", edge_json_hex(kept->id.bytes, sizeof kept->id.bytes)},
+                     {"spanId", edge_json_u64(otlp_span(kept, hop))},
+                     {"startTimeUnixNano", edge_json_decimal((end - took_us) * 1000)},
+                     {"endTimeUnixNano", edge_json_decimal(end * 1000)},
+                     {"kind", json_integer(hop ? KIND_INTERNAL : KIND_SERVER)});
 }
 
 static json_t *otlp_request(const struct edge_traced *kept)
 {
     json_t *span = otlp_begin(kept, 0, kept->took_us), *attributes = json_array();
     const char *method = edge_trace_method(kept);
-    char name[160];
 
-    (void)snprintf(name, sizeof name, "%s %s", method, kept->route->pattern);
-    edge_json_put(span, "name", json_string(name));
+    edge_json_put(span, "name", json_sprintf("%s %s", method, kept->route->pattern));
     if (kept->parent)
         edge_json_put(span, "parentSpanId", edge_json_u64(kept->parent));
     otlp_attribute(attributes, "http.request.method", "stringValue", json_string(method));
     otlp_attribute(attributes, "http.route", "stringValue", json_string(kept->route->pattern));
     otlp_attribute(attributes, "url.path", "stringValue",
                    edge_json_text(slice_of(kept->path, kept->path_size)));
-    otlp_attribute(attributes, "http.response.status_code", "intValue", otlp_count(kept->status));
+    otlp_attribute(attributes, "http.response.status_code", "intValue",
+                   edge_json_decimal(kept->status));
     edge_json_put(span, "attributes", attributes);
     if (kept->status >= 500)
         edge_json_put(span, "status", json_pack("{s:i}", "code", STATUS_ERROR));
@@ -187,10 +169,8 @@ static json_t *otlp_hop(const struct edge_traced *kept, unsigned at)
     const struct route_hop *hop = &kept->hops[at];
     json_t *span = otlp_begin(kept, at + 1, hop->took_us);
     const char *role = hop->roles & ROLE_COORD ? "coord" : "replica";
-    char name[NAME_SIZE_MAX + 16];
 
-    (void)snprintf(name, sizeof name, "%s %s", hop->name.text, role);
-    edge_json_put(span, "name", json_string(name));
+    edge_json_put(span, "name", json_sprintf("%s %s", hop->name.text, role));
     edge_json_put(span, "parentSpanId", edge_json_u64(otlp_span(kept, 0)));
     if (hop->roles & ROLE_FAILED)
         edge_json_put(span, "status", json_pack("{s:i}", "code", STATUS_ERROR));
@@ -200,18 +180,18 @@ static json_t *otlp_hop(const struct edge_traced *kept, unsigned at)
 char *edge_traces_otlp(const struct edge *edge, uint64_t *from)
 {
     const struct edge_traces *traces = &http_peer(edge)->traces;
-    json_t *spans = json_array(), *attributes = json_array(), *whole;
-    char *text;
+    json_t *spans = json_array(), *attributes = json_array();
+    json_auto_t *whole = NULL;
 
     if (traces->count - *from > TRACES_MAX)
         *from = traces->count - TRACES_MAX;
     for (; *from < traces->count; ++*from) {
         const struct edge_traced *kept = &traces->items[*from % TRACES_MAX];
 
-        (void)json_array_append_new(spans, otlp_request(kept));
+        edge_json_add(spans, otlp_request(kept));
         for (unsigned i = 0; i < kept->hop_count; i++)
             if (kept->hops[i].took_us > 0 && kept->hops[i].took_us <= kept->took_us)
-                (void)json_array_append_new(spans, otlp_hop(kept, i));
+                edge_json_add(spans, otlp_hop(kept, i));
     }
     otlp_attribute(attributes, "service.name", "stringValue", json_string("gossamer"));
     otlp_attribute(attributes, "service.version", "stringValue", json_string(GOSSAMER_VERSION));
@@ -220,7 +200,5 @@ char *edge_traces_otlp(const struct edge *edge, uint64_t *from)
     whole =
         json_pack("{s:[{s:{s:o}, s:[{s:{s:s}, s:o}]}]}", "resourceSpans", "resource", "attributes",
                   attributes, "scopeSpans", "scope", "name", "gossamer", "spans", spans);
-    text = json_dumps(whole, JSON_COMPACT);
-    json_decref(whole);
-    return text;
+    return json_dumps(whole, JSON_COMPACT);
 }

@@ -304,7 +304,7 @@ enum edge_verdict edge_txn(struct edge_call *call)
 enum edge_verdict edge_txn_body(struct edge_call *call, struct slice body)
 {
     size_t size = body.size + EDGE_TXN_ROOM; /* numbers and lengths take more than in the text */
-    json_t *document = edge_json_read(call, body);
+    json_auto_t *document = edge_json_read(call, body);
     struct writer out;
     bool is_good;
 
@@ -313,7 +313,6 @@ enum edge_verdict edge_txn_body(struct edge_call *call, struct slice body)
     call->slot->route_data = malloc(size);
     out = writer_over(call->slot->route_data, call->slot->route_data ? size : 0);
     is_good = edge_txn_compile(call, call->op->key, document, &out);
-    json_decref(document);
     call->op->kv.body = writer_done(&out);
     return is_good ? VERDICT_OP : VERDICT_FAULT;
 }
@@ -321,24 +320,17 @@ enum edge_verdict edge_txn_body(struct edge_call *call, struct slice body)
 /* --- what came of a transaction, and the entries and events of a table. Numbers of
  * 64 bits are text: JavaScript would round them. */
 
-json_t *edge_txn_revision(uint64_t number)
-{
-    char text[EDGE_NUMBER_TEXT];
-
-    return json_string(edge_text_number(text, number));
-}
-
 static json_t *txn_entry(const struct table_entry *entry)
 {
     json_t *object = json_object();
 
     edge_json_bytes(object, "name", "name_b64", entry->name);
     edge_json_data(object, entry->value);
-    edge_json_put(object, "created", edge_txn_revision(entry->created));
-    edge_json_put(object, "changed", edge_txn_revision(entry->changed));
+    edge_json_put(object, "created", edge_json_decimal(entry->created));
+    edge_json_put(object, "changed", edge_json_decimal(entry->changed));
     edge_json_put(object, "version", json_integer(entry->version));
     if (entry->lease)
-        edge_json_put(object, "lease", edge_txn_revision(entry->lease));
+        edge_json_put(object, "lease", edge_json_decimal(entry->lease));
     return object;
 }
 
@@ -349,7 +341,8 @@ json_t *edge_txn_result(struct table_reply *reply)
     static const char *const NAMES[] = {
         [TABLE_GET] = "get",     [TABLE_PUT] = "put",     [TABLE_DELETE] = "delete",
         [TABLE_GRANT] = "grant", [TABLE_RENEW] = "renew", [TABLE_REVOKE] = "revoke"};
-    json_t *object = json_object(), *entries = json_array();
+    json_auto_t *entries = json_array();
+    json_t *object = json_object();
     struct table_result result;
     struct table_entry entry;
 
@@ -359,17 +352,15 @@ json_t *edge_txn_result(struct table_reply *reply)
     if (result.kind == TABLE_DELETE)
         edge_json_put(object, "deleted", json_integer(result.total));
     if (result.lease)
-        edge_json_put(object, "lease", edge_txn_revision(result.lease));
+        edge_json_put(object, "lease", edge_json_decimal(result.lease));
     if (result.ttl_ms)
         edge_json_put(object, "ttl_ms", json_integer(result.ttl_ms));
     if (result.kind >= TABLE_GRANT)
         edge_json_put(object, "found", json_boolean(!result.is_missing));
     for (uint32_t i = 0; i < result.count && table_reply_entry(reply, &entry); i++)
-        (void)json_array_append_new(entries, txn_entry(&entry));
+        edge_json_add(entries, txn_entry(&entry));
     if (result.kind == TABLE_GET)
-        edge_json_put(object, "entries", entries);
-    else
-        json_decref(entries);
+        edge_json_put(object, "entries", json_incref(entries));
     return object;
 }
 
@@ -392,6 +383,7 @@ void edge_txn_refuse(struct edge_answer *answer, enum table_outcome end,
 void edge_txn_reply(struct edge_answer *answer, const struct result *result)
 {
     json_t *body, *results;
+    bool is_repeated;
     struct table_reply reply;
 
     if (result->status == STATUS_TYPE) {
@@ -407,15 +399,16 @@ void edge_txn_reply(struct edge_answer *answer, const struct result *result)
         edge_txn_refuse(answer, reply.outcome, result);
         return;
     }
-    body = json_object();
     results = json_array();
-    edge_json_put(body, "succeeded",
-                  json_boolean(reply.outcome == TABLE_REPEATED ? reply.is_then : reply.outcome));
-    edge_json_put(body, "revision", edge_txn_revision(reply.revision));
-    if (reply.outcome == TABLE_REPEATED) /* it was done by an earlier try, whose answer got lost */
-        edge_json_put(body, "repeated", json_true());
     for (uint16_t i = 0; i < reply.count; i++)
-        (void)json_array_append_new(results, edge_txn_result(&reply));
+        edge_json_add(results, edge_txn_result(&reply));
+    is_repeated =
+        reply.outcome == TABLE_REPEATED; /* done by an earlier try, whose answer got lost */
+    body = json_object();
+    edge_json_put(body, "succeeded", json_boolean(is_repeated ? reply.is_then : reply.outcome));
+    edge_json_put(body, "revision", edge_json_decimal(reply.revision));
+    if (is_repeated)
+        edge_json_put(body, "repeated", json_true());
     edge_json_put(body, "results", results);
     edge_json_reply(answer, 200, result, body);
 }
@@ -441,7 +434,7 @@ static json_t *table_event(const struct table_event *event)
     edge_json_put(object, "event", json_string(event->is_delete ? "delete" : "put"));
     if (event->is_delete)
         edge_json_bytes(object, "name", "name_b64", event->entry.name);
-    edge_json_put(object, "revision", edge_txn_revision(event->revision));
+    edge_json_put(object, "revision", edge_json_decimal(event->revision));
     return object;
 }
 
@@ -452,7 +445,7 @@ json_t *edge_table_events(const struct table *table, struct slice prefix, uint64
     for (uint32_t i = 0; i < table->event_count; i++)
         if (table->events[i].revision > since &&
             slice_has_prefix(table->events[i].entry.name, prefix))
-            (void)json_array_append_new(events, table_event(&table->events[i]));
+            edge_json_add(events, table_event(&table->events[i]));
     return events;
 }
 
@@ -462,6 +455,6 @@ json_t *edge_table_entries(const struct table *table, struct slice prefix)
 
     for (uint32_t i = 0; i < table->entry_count; i++)
         if (slice_has_prefix(table->entries[i].name, prefix))
-            (void)json_array_append_new(entries, txn_entry(&table->entries[i]));
+            edge_json_add(entries, txn_entry(&table->entries[i]));
     return entries;
 }

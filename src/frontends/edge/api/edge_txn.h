@@ -23,15 +23,11 @@ bool edge_txn_compile(struct edge_call *call, struct slice table, const json_t *
 json_t *edge_txn_result(struct table_reply *reply);
 void edge_txn_refuse(struct edge_answer *answer, enum table_outcome end,
                      const struct result *result);
-/* edge_txn_revision spells a number of 64 bits. */
-json_t *edge_txn_revision(uint64_t number);
 /* edge_txn_mismatch says that the key holds no table. */
 void edge_txn_mismatch(struct edge_answer *answer, const struct result *result);
 /* edge_table_entries lists the entries whose names begin with `prefix`, edge_table_events what
  * happened to them after the revision `since`. */
 json_t *edge_table_entries(const struct table *table, struct slice prefix);
 json_t *edge_table_events(const struct table *table, struct slice prefix, uint64_t since);
-
-/* --- edge_table.c */
 
 #endif

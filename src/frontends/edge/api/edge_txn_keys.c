@@ -88,7 +88,7 @@ static bool keys_sort(struct edge_call *call, json_t *documents, const json_t *w
                 return false;
             copy = json_copy((json_t *)(uintptr_t)item);
             (void)json_object_del(copy, "table");
-            (void)json_array_append_new(json_object_get(document, LISTS[list]), copy);
+            edge_json_add(json_object_get(document, LISTS[list]), copy);
             if (list == 2)
                 continue;
             order->did[list][order->count[list]] = json_object_get(item, "put")   ? EDIT_SET
@@ -207,7 +207,7 @@ static bool keys_part(struct edge_call *call, const json_t *document, struct wri
                       struct txn_part *part)
 {
     const char *id = json_string_value(json_object_get(document, "id"));
-    json_t *whole = json_copy((json_t *)(uintptr_t)document);
+    json_auto_t *whole = json_copy((json_t *)(uintptr_t)document);
     size_t from = work->size;
     bool is_good;
 
@@ -226,7 +226,6 @@ static bool keys_part(struct edge_call *call, const json_t *document, struct wri
     if (id[0] == 'k')
         is_good = is_good && keys_steps(call, json_object_get(whole, "else"), false, work);
     part->other = slice_of(work->data + from, work->size - from);
-    json_decref(whole);
     return is_good && (!work->is_full || edge_call_invalid(call, "the request is too long", NULL));
 }
 
@@ -257,21 +256,16 @@ static bool keys_request(struct edge_call *call, json_t *documents, size_t size,
 
 enum edge_verdict edge_txn_keys(struct edge_call *call)
 {
-    struct http_slot *slot = call->slot;
-
-    call->op->kind = slot->kind = OP_UPDATE;
+    edge_kv_kind(call, OP_UPDATE);
     call->op->kv.update = UPDATE_TXN;
     call->op->kv.is_multi_row = call->op->kv.returns_value = true;
-    if (!edge_path_ns(call, call->parts[0], &slot->ns) || !edge_kv_common(call))
-        return VERDICT_FAULT;
-    call->op->ns = slot->ns;
-    return VERDICT_OP;
+    return edge_call_ns(call) && edge_kv_common(call) ? VERDICT_OP : VERDICT_FAULT;
 }
 
 enum edge_verdict edge_txn_keys_body(struct edge_call *call, struct slice body)
 {
     size_t size = body.size + (3 * TABLE_OPS_MAX + 1) * PART_ROOM;
-    json_t *whole = edge_json_read(call, body), *documents = json_object();
+    json_auto_t *whole = edge_json_read(call, body), *documents = json_object();
     struct keys_order *order = calloc(1, sizeof *order + 2 * size);
     bool is_good = whole && documents && order;
 
@@ -283,8 +277,6 @@ enum edge_verdict edge_txn_keys_body(struct edge_call *call, struct slice body)
                edge_call_invalid(call, "allowed fields: if then else", NULL)) &&
               keys_sort(call, documents, whole, order) &&
               keys_request(call, documents, size, order);
-    json_decref(documents);
-    json_decref(whole);
     if (is_good)
         call->op->kv.body = writer_done(&order->out);
     return is_good ? VERDICT_OP : VERDICT_FAULT;
@@ -332,10 +324,9 @@ static json_t *keys_results(const struct keys_order *order, struct txn_reply *re
     for (uint16_t i = 0; answers && i < order->count[side]; i++) {
         uint16_t part = order->part[side][i];
 
-        (void)json_array_append_new(results,
-                                    order->is_table[part]
-                                        ? edge_txn_result(&answers->tables[part])
-                                        : keys_result(order->did[side][i], &answers->keys[part]));
+        edge_json_add(results, order->is_table[part]
+                                   ? edge_txn_result(&answers->tables[part])
+                                   : keys_result(order->did[side][i], &answers->keys[part]));
     }
     free(answers);
     return results;

@@ -74,17 +74,12 @@ enum edge_verdict edge_watch(struct edge_call *call)
 {
     struct http_slot *slot = call->slot;
     struct op *op = call->op;
-    int values = edge_query_choice(call, "values", "true false");
 
-    if (values == -2 || !edge_path_ns(call, call->parts[0], &slot->ns) ||
-        !edge_watch_latest(call) || !edge_watch_cursor(call))
+    if (!edge_query_flag(call, "values", &slot->has_values) || !edge_call_ns(call) ||
+        !edge_watch_latest(call) || !edge_watch_cursor(call) ||
+        !edge_query_prefix(call, &op->watch.prefix))
         return VERDICT_FAULT;
-    if (edge_query_get(call, "prefix", &op->watch.prefix) && op->watch.prefix.size &&
-        !edge_call_key(call, &op->watch.prefix))
-        return VERDICT_FAULT;
-    op->ns = slot->ns;
-    slot->has_values = op->watch.with_values = values == 0;
-    slot->is_http10 = call->head->is_http10;
+    op->watch.with_values = slot->has_values;
     slot->is_stream = true;
     slot->is_mute = true; /* the node sends WATCH_BEAT, but only while the watch is live */
     slot->is_lines = edge_accepts(call, "application/x-ndjson");

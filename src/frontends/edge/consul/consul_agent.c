@@ -32,37 +32,30 @@ enum edge_verdict consul_members(struct edge_call *call)
 
 static json_t *agent_member(const struct edge *edge, const struct catalog_peer *peer)
 {
-    json_t *row = json_object(), *tags = json_object(), *node = consul_node(edge, peer->id8);
+    json_auto_t *node = consul_node(edge, peer->id8);
+    json_t *tags = EDGE_JSON({"dc", json_string(edge->config.datacenter)},
+                             {"id", consul_node_id(peer->id8)}, {"role", json_string("consul")});
 
-    edge_json_put(tags, "dc", json_string(edge->config.datacenter));
-    edge_json_put(tags, "id", consul_node_id(peer->id8));
-    edge_json_put(tags, "role", json_string("consul"));
-    edge_json_put(row, "Name", consul_node_name(edge, peer->id8));
-    edge_json_put(row, "Addr", json_incref(json_object_get(node, "Address")));
-    edge_json_put(row, "Port", json_integer(peer->address.port));
-    edge_json_put(row, "Tags", tags);
-    edge_json_put(row, "Status", json_integer(peer->is_alive ? MEMBER_ALIVE : MEMBER_FAILED));
-    json_decref(node);
-    return row;
+    return EDGE_JSON({"Name", consul_node_name(edge, peer->id8)},
+                     {"Addr", json_incref(json_object_get(node, "Address"))},
+                     {"Port", json_integer(peer->address.port)}, {"Tags", tags},
+                     {"Status", json_integer(peer->is_alive ? MEMBER_ALIVE : MEMBER_FAILED)});
 }
 
 void consul_self_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct edge_config *own = &answer->edge->config;
     const struct catalog_peer *peer = catalog_peer(own->catalog, own->id8);
-    json_t *body = json_object(), *config = json_object();
+    json_t *config = EDGE_JSON(
+        {"Datacenter", json_string(own->datacenter)}, {"NodeName", edge_json_label(&own->name)},
+        {"NodeID", consul_node_id(own->id8)}, {"Server", json_true()},
+        {"Revision", json_string("")}, {"Version", json_string(own->version)});
 
     (void)result;
-    edge_json_put(config, "Datacenter", json_string(own->datacenter));
-    edge_json_put(config, "NodeName", edge_json_label(&own->name));
-    edge_json_put(config, "NodeID", consul_node_id(own->id8));
-    edge_json_put(config, "Server", json_true());
-    edge_json_put(config, "Revision", json_string(""));
-    edge_json_put(config, "Version", json_string(own->version));
-    edge_json_put(body, "Config", config);
-    edge_json_put(body, "Member", peer ? agent_member(answer->edge, peer) : json_object());
-    edge_json_put(body, "Meta", json_object());
-    consul_reply(answer, consul_index(answer, SLICE_NONE), body);
+    consul_show(answer,
+                EDGE_JSON({"Config", config},
+                          {"Member", peer ? agent_member(answer->edge, peer) : json_object()},
+                          {"Meta", json_object()}));
 }
 
 void consul_members_reply(struct edge_answer *answer, const struct result *result)
@@ -73,9 +66,8 @@ void consul_members_reply(struct edge_answer *answer, const struct result *resul
     (void)result;
     for (uint32_t i = 0; i < catalog_peer_count(catalog); i++)
         if (!catalog_peer_is_hidden(catalog, catalog_peer_at(catalog, i)))
-            (void)json_array_append_new(body,
-                                        agent_member(answer->edge, catalog_peer_at(catalog, i)));
-    consul_reply(answer, consul_index(answer, SLICE_NONE), body);
+            edge_json_add(body, agent_member(answer->edge, catalog_peer_at(catalog, i)));
+    consul_show(answer, body);
 }
 
 /* --- who leads: nobody does, and every peer answers for itself */
@@ -100,9 +92,8 @@ void consul_peers_reply(struct edge_answer *answer, const struct result *result)
     (void)result;
     for (uint32_t i = 0; i < catalog_peer_count(catalog); i++)
         if (catalog_peer_at(catalog, i)->is_alive)
-            (void)json_array_append_new(body,
-                                        edge_json_address(&catalog_peer_at(catalog, i)->address));
-    consul_reply(answer, consul_index(answer, SLICE_NONE), body);
+            edge_json_add(body, edge_json_address(&catalog_peer_at(catalog, i)->address));
+    consul_show(answer, body);
 }
 
 /* --- what is registered here */
@@ -110,14 +101,14 @@ void consul_peers_reply(struct edge_answer *answer, const struct result *result)
 void consul_own_reply(struct edge_answer *answer, const struct result *result)
 {
     (void)result;
-    consul_reply(answer, consul_index(answer, SLICE_NONE),
-                 consul_services_of(answer, answer->edge->config.id8));
+    consul_show(answer, consul_services_of(answer, answer->edge->config.id8));
 }
 
 void consul_own_checks_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct edge_config *own = &answer->edge->config;
-    json_t *body = json_object(), *checks = json_array(), *check;
+    json_auto_t *checks = json_array();
+    json_t *body = json_object(), *check;
     size_t at;
 
     (void)result;
@@ -132,8 +123,7 @@ void consul_own_checks_reply(struct edge_answer *answer, const struct result *re
             (void)json_object_set(body, json_string_value(json_object_get(check, "CheckID")),
                                   check);
     }
-    json_decref(checks);
-    consul_reply(answer, consul_index(answer, SLICE_NONE), body);
+    consul_show(answer, body);
 }
 
 /* --- health for load balancers: the status says it */
@@ -141,15 +131,13 @@ void consul_own_checks_reply(struct edge_answer *answer, const struct result *re
 static json_t *agent_health(const struct edge *edge, const struct catalog_instance *instance)
 {
     bool is_held = instance->flags & (SERVICE_HELD | SERVICE_DRAINING);
-    json_t *row = json_object(), *checks = json_array();
+    json_t *checks = json_array();
 
     consul_checks(edge, instance, checks);
-    edge_json_put(
-        row, "AggregatedStatus",
-        json_string(is_held ? "maintenance" : health_text(consul_health(edge, instance))));
-    edge_json_put(row, "Service", consul_service(edge, instance));
-    edge_json_put(row, "Checks", checks);
-    return row;
+    return EDGE_JSON(
+        {"AggregatedStatus",
+         json_string(is_held ? "maintenance" : health_text(consul_health(edge, instance)))},
+        {"Service", consul_service(edge, instance)}, {"Checks", checks});
 }
 
 /* 200: all pass, 429: some warn, 503: some are critical, 404: there is none. */
@@ -158,12 +146,10 @@ static void agent_answer(struct edge_answer *answer, enum health worst, json_t *
     static const unsigned statuses[] = {
         [HEALTH_CRITICAL] = 503, [HEALTH_WARNING] = 429, [HEALTH_PASSING] = 200};
     struct slice format = consul_ask_of(answer->slot)->format;
-    char text[16];
 
     answer->is_expected = true;
     if (slice_equal(format, slice_text("text"))) {
-        (void)snprintf(text, sizeof text, "%s", health_text(worst));
-        edge_answer_text(answer, statuses[worst], "text/plain", slice_text(text));
+        edge_answer_text(answer, statuses[worst], "text/plain", slice_text(health_text(worst)));
         json_decref(body);
         return;
     }
@@ -189,7 +175,7 @@ void consul_worst_reply(struct edge_answer *answer, const struct result *result)
     const struct edge_config *own = &answer->edge->config;
     struct slice name = consul_ask_of(answer->slot)->name;
     enum health worst = HEALTH_PASSING;
-    json_t *body = json_array();
+    json_auto_t *body = json_array();
 
     (void)result;
     for (uint32_t i = catalog_first(own->catalog, name); i < catalog_count(own->catalog); i++) {
@@ -201,14 +187,12 @@ void consul_worst_reply(struct edge_answer *answer, const struct result *result)
         if (instance->home != own->id8)
             continue;
         worst = health < worst ? health : worst;
-        (void)json_array_append_new(body, agent_health(answer->edge, instance));
+        edge_json_add(body, agent_health(answer->edge, instance));
     }
-    if (json_array_size(body) > 0) {
-        agent_answer(answer, worst, body);
-        return;
-    }
-    json_decref(body);
-    agent_missing(answer);
+    if (json_array_size(body) > 0)
+        agent_answer(answer, worst, json_incref(body));
+    else
+        agent_missing(answer);
 }
 
 /* Returns the service at this peer whose id is in the path, or NULL. */
@@ -277,8 +261,6 @@ void consul_own_one_reply(struct edge_answer *answer, const struct result *resul
     edge_json_put(row, "ContentHash", edge_json_text(agent_hash(instance, hash)));
     answer->slot->wants_msgpack = false;
     consul_reply_head(answer, 200, instance->changed);
-    EDGE_PUT(&answer->out, "X-Consul-ContentHash: ");
-    edge_put(&answer->out, hash, HASH_SIZE);
-    EDGE_PUT(&answer->out, "\r\n");
+    edge_put_header(&answer->out, "X-Consul-ContentHash: ", slice_of(hash, HASH_SIZE));
     edge_answer_json(answer, row);
 }

@@ -54,54 +54,48 @@ void consul_services_reply(struct edge_answer *answer, const struct result *resu
     const struct catalog *catalog = answer->edge->config.catalog;
     struct slice last = SLICE_NONE;
     json_t *body = json_object(), *tags = NULL;
-    char name[SERVICE_NAME_MAX + 1];
 
     (void)result;
     for (uint32_t i = 0; i < catalog_count(catalog); i++) {
         const struct catalog_instance *instance = catalog_at(catalog, i);
         const struct service *service = &instance->service;
-        json_t *kept = json_array();
+        json_auto_t *kept = json_array();
 
         if (consul_takes(answer, instance))
             consul_keep(answer, kept, consul_flat(answer->edge, instance));
         if (json_array_size(kept) > 0) {
             if (last.size == 0 || service_name_compare(last, service->name) != 0) {
-                memcpy(name, service->name.data, service->name.size);
-                name[service->name.size] = 0;
-                (void)json_object_set_new(body, name, tags = json_array());
                 last = service->name;
+                (void)json_object_setn_new(body, (const char *)last.data, last.size,
+                                           tags = json_array());
             }
             services_merge(tags, json_object_get(json_array_get(kept, 0), "ServiceTags"));
         }
-        json_decref(kept);
     }
-    consul_reply(answer, consul_index(answer, SLICE_NONE), body);
+    consul_show(answer, body);
 }
 
 void consul_service_reply(struct edge_answer *answer, const struct result *result)
 {
     (void)result;
-    consul_reply(answer, consul_index(answer, consul_ask_of(answer->slot)->name),
-                 consul_rows(answer, consul_flat));
+    consul_show(answer, consul_rows(answer, consul_flat));
 }
 
 void consul_nodes_reply(struct edge_answer *answer, const struct result *result)
 {
     (void)result;
-    consul_reply(answer, consul_index(answer, SLICE_NONE), consul_nodes(answer));
+    consul_show(answer, consul_nodes(answer));
 }
 
 /* {"Node": {..}, "Services": {"web-1": {..}}}, or null for an unknown node, as in Consul. */
 void consul_node_reply(struct edge_answer *answer, const struct result *result)
 {
-    uint64_t home;
+    uint64_t home = consul_home_find(answer->edge, consul_ask_of(answer->slot)->name);
 
     (void)result;
-    home = consul_home_find(answer->edge, consul_ask_of(answer->slot)->name);
     if (home)
-        consul_reply(answer, consul_index(answer, SLICE_NONE),
-                     json_pack("{s:o,s:o}", "Node", consul_node(answer->edge, home), "Services",
-                               consul_services_of(answer, home)));
+        consul_show(answer, json_pack("{s:o,s:o}", "Node", consul_node(answer->edge, home),
+                                      "Services", consul_services_of(answer, home)));
     else
         consul_reply_text(answer, consul_index(answer, SLICE_NONE), slice_text("null\n"));
 }
@@ -109,29 +103,23 @@ void consul_node_reply(struct edge_answer *answer, const struct result *result)
 /* The same with a list of services. Both fields are null for an unknown node. */
 void consul_node_services_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *services, *list, *service;
+    uint64_t home = consul_home_find(answer->edge, consul_ask_of(answer->slot)->name);
+    json_auto_t *services = home ? consul_services_of(answer, home) : NULL;
+    json_t *list = home ? json_array() : json_null(), *service;
     const char *id;
-    uint64_t home;
 
     (void)result;
-    home = consul_home_find(answer->edge, consul_ask_of(answer->slot)->name);
-    services = home ? consul_services_of(answer, home) : NULL;
-    list = home ? json_array() : json_null();
     json_object_foreach(services, id, service)
     {
         (void)json_array_append(list, service);
     }
-    json_decref(services);
-    consul_reply(answer, consul_index(answer, SLICE_NONE),
-                 json_pack("{s:o,s:o}", "Node",
-                           home ? consul_node(answer->edge, home) : json_null(), "Services", list));
+    consul_show(answer,
+                json_pack("{s:o,s:o}", "Node", home ? consul_node(answer->edge, home) : json_null(),
+                          "Services", list));
 }
 
 void consul_datacenters_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body = json_array();
-
     (void)result;
-    (void)json_array_append_new(body, json_string(answer->edge->config.datacenter));
-    consul_reply(answer, consul_index(answer, SLICE_NONE), body);
+    consul_show(answer, json_pack("[o]", json_string(answer->edge->config.datacenter)));
 }

@@ -214,27 +214,22 @@ enum edge_verdict consul_beat(struct edge_call *call)
 /* {"Status": "passing", "Output": "..."} */
 enum edge_verdict consul_beat_body(struct edge_call *call, struct slice body)
 {
-    json_t *json = call->slot->wanted ? edge_json_read(call, body) : NULL;
+    json_auto_t *json = call->slot->wanted ? edge_json_read(call, body) : NULL;
+    struct buffer *kept = &call->slot->base.body;
     struct slice status, output;
-    bool is_good;
+    enum health health;
 
     if (!call->slot->wanted)
         return VERDICT_OP;
-    if (!json)
+    if (!json || !consul_text(call, json, "Status", 16, &status) ||
+        !consul_text(call, json, "Output", EDGE_JSON_SIZE_MAX, &output))
         return VERDICT_FAULT;
-    is_good = consul_text(call, json, "Status", 16, &status) &&
-              consul_text(call, json, "Output", EDGE_JSON_SIZE_MAX, &output);
-    if (is_good) {
-        enum health health = HEALTH_CRITICAL;
-
-        is_good = health_read(status, &health) ||
-                  edge_call_invalid(call, "Status must be passing, warning or critical", NULL);
-        call->op->service.health = (uint8_t)health;
-        beat_note(call->op, output);
-        is_good = is_good && buffer_append(&call->slot->base.body, call->op->service.output.data,
-                                           call->op->service.output.size);
-        call->op->service.output = slice_of(call->slot->base.body.data, call->slot->base.body.size);
-    }
-    json_decref(json);
-    return is_good ? VERDICT_OP : VERDICT_FAULT;
+    if (!health_read(status, &health))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "Status must be passing, warning or critical");
+    if (!buffer_append(kept, output.data, output.size))
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
+    call->op->service.health = (uint8_t)health;
+    beat_note(call->op, slice_of(kept->data, kept->size));
+    return VERDICT_OP;
 }

@@ -72,7 +72,8 @@ void consul_checks(const struct edge *edge, const struct catalog_instance *insta
     const struct catalog_peer *peer = catalog_peer(catalog, instance->home);
     bool is_external = catalog_external(catalog, instance->home);
     struct reader in = reader_over(instance->service.checks);
-    json_t *extra = consul_extra(&instance->service), *notes = json_object_get(extra, "Notes");
+    json_auto_t *extra = consul_extra(&instance->service);
+    json_t *notes = json_object_get(extra, "Notes");
     struct service_check check;
 
     if (instance->flags & (SERVICE_HELD | SERVICE_DRAINING)) {
@@ -82,8 +83,7 @@ void consul_checks(const struct edge *edge, const struct catalog_instance *insta
                                                          ? "the instance is in maintenance"
                                                          : "the instance is draining")};
 
-        (void)json_array_append_new(into,
-                                    check_made(edge, instance, "_service_maintenance:", &row));
+        edge_json_add(into, check_made(edge, instance, "_service_maintenance:", &row));
     }
     if (instance->service.checks.size == 0 && !(peer && peer->is_alive) && !is_external &&
         instance != catalog_node(catalog, instance->home) && !(instance->flags & SERVICE_HELD)) {
@@ -92,7 +92,7 @@ void consul_checks(const struct edge *edge, const struct catalog_instance *insta
                                     slice_text("the instance's peer is dead, and the instance has "
                                                "no check that other peers could run")};
 
-        (void)json_array_append_new(into, check_made(edge, instance, "service:", &row));
+        edge_json_add(into, check_made(edge, instance, "service:", &row));
     }
     while (service_check_next(&in, &check)) {
         struct check_row row = {
@@ -101,9 +101,8 @@ void consul_checks(const struct edge *edge, const struct catalog_instance *insta
 
         row.notes = edge_json_slice(note);
         row.health = catalog_check_health(catalog, instance, &check, &row.output);
-        (void)json_array_append_new(into, check_json(edge, instance->home, instance, &row));
+        edge_json_add(into, check_json(edge, instance->home, instance, &row));
     }
-    json_decref(extra);
 }
 
 void consul_node_check(const struct edge *edge, uint64_t id8, enum health health, json_t *into)
@@ -122,7 +121,7 @@ void consul_node_check(const struct edge *edge, uint64_t id8, enum health health
                                 ? "the peer is dead; other peers check its services"
                                 : "the peer is dead");
     if (!catalog_external(edge->config.catalog, id8))
-        (void)json_array_append_new(into, check_json(edge, id8, NULL, &row));
+        edge_json_add(into, check_json(edge, id8, NULL, &row));
     if (node)
         consul_checks(edge, node, into);
 }

@@ -12,17 +12,14 @@ static struct consul_edit *edit_of(const struct http_slot *slot)
 
 static enum edge_verdict edit_plan(struct edge_call *call, struct consul_edit *edit)
 {
-    json_t *json = edit->ask.name.size > 0 /* the path says everything */
-                       ? json_object()
-                       : edge_json_read(call, slice_of(edit->body, edit->body_size));
-    enum edge_verdict verdict;
+    json_auto_t *json = edit->ask.name.size > 0 /* the path says everything */
+                            ? json_object()
+                            : edge_json_read(call, slice_of(edit->body, edit->body_size));
 
     if (!json)
         return VERDICT_FAULT;
     *call->op = (struct op){.kind = OP_SERVICE, .service.step = SERVICE_PUT};
-    verdict = edit->plan(call, edit, json);
-    json_decref(json);
-    return verdict;
+    return edit->plan(call, edit, json);
 }
 
 static bool edit_next(struct flow *flow, const struct result *result)

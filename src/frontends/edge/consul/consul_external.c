@@ -122,11 +122,11 @@ static enum edge_verdict external_node(struct edge_call *call, const struct exte
 /* The catalog API calls the name `Service`, and keeps checks outside the service. */
 static enum edge_verdict external_service(struct edge_call *call, const struct external *node)
 {
-    json_t *given = consul_field(node->json, "Service"), *json = json_object(), *value;
+    json_t *given = consul_field(node->json, "Service"), *value;
+    json_auto_t *json = json_object();
     SCRATCH struct consul_draft draft;
     struct service service;
     const char *name;
-    bool is_valid;
 
     (void)json_object_set(json, "Name", consul_field(given, "Service"));
     json_object_foreach(given, name, value)
@@ -135,9 +135,7 @@ static enum edge_verdict external_service(struct edge_call *call, const struct e
             value != consul_field(given, "Name"))
             (void)json_object_set(json, name, value);
     }
-    is_valid = consul_record(call, json, node->home);
-    json_decref(json);
-    if (!is_valid || !service_read(call->op->service.record, &service))
+    if (!consul_record(call, json, node->home) || !service_read(call->op->service.record, &service))
         return VERDICT_FAULT;
     consul_draft_open(&draft, node->home, call->op->service.id, &service);
     return external_write(call, node, &draft);

@@ -28,21 +28,18 @@ enum edge_verdict consul_checks_all(struct edge_call *call)
 
 static json_t *health_entry(const struct edge *edge, const struct catalog_instance *instance)
 {
-    json_t *row = json_object(), *checks = json_array();
+    json_t *checks = json_array();
 
     consul_node_check(edge, instance->home, catalog_health(edge->config.catalog, instance), checks);
     consul_checks(edge, instance, checks);
-    edge_json_put(row, "Node", consul_node(edge, instance->home));
-    edge_json_put(row, "Service", consul_service(edge, instance));
-    edge_json_put(row, "Checks", checks);
-    return row;
+    return EDGE_JSON({"Node", consul_node(edge, instance->home)},
+                     {"Service", consul_service(edge, instance)}, {"Checks", checks});
 }
 
 void consul_health_reply(struct edge_answer *answer, const struct result *result)
 {
     (void)result;
-    consul_reply(answer, consul_index(answer, consul_ask_of(answer->slot)->name),
-                 consul_rows(answer, health_entry));
+    consul_show(answer, consul_rows(answer, health_entry));
 }
 
 /* Takes over a list of checks; those that the filter fits go on. */
@@ -82,7 +79,7 @@ void consul_checks_reply(struct edge_answer *answer, const struct result *result
         if (consul_takes(answer, instance))
             checks_keep(answer, body, checks_of(answer->edge, instance));
     }
-    consul_reply(answer, consul_index(answer, name), body);
+    consul_show(answer, body);
 }
 
 /* The checks of one peer and of all it has registered. */
@@ -129,18 +126,16 @@ void consul_state_reply(struct edge_answer *answer, const struct result *result)
         }
         json_decref(all);
     }
-    consul_reply(answer, consul_index(answer, SLICE_NONE), body);
+    consul_show(answer, body);
 }
 
 void consul_node_checks_reply(struct edge_answer *answer, const struct result *result)
 {
-    uint64_t home;
-    json_t *body;
+    uint64_t home = consul_home_find(answer->edge, consul_ask_of(answer->slot)->name);
+    json_t *body = json_array();
 
     (void)result;
-    home = consul_home_find(answer->edge, consul_ask_of(answer->slot)->name);
-    body = json_array();
     if (home)
         checks_keep(answer, body, checks_at(answer->edge, home));
-    consul_reply(answer, consul_index(answer, SLICE_NONE), body);
+    consul_show(answer, body);
 }

@@ -78,6 +78,8 @@ void consul_node_check(const struct edge *edge, uint64_t id8, enum health health
 void consul_reply_head(struct edge_answer *answer, unsigned status, uint64_t index);
 /* consul_reply is a whole answer with an index; it takes over `body`. */
 void consul_reply(struct edge_answer *answer, uint64_t index, json_t *body);
+/* consul_show does so with the index of what a catalog query has waited for. */
+void consul_show(struct edge_answer *answer, json_t *body);
 /* consul_reply_text is the same with a document that is ready. */
 void consul_reply_text(struct edge_answer *answer, uint64_t index, struct slice body);
 /* consul_reply_done answers a change: 200, or what was wrong with it. */

@@ -27,10 +27,8 @@ struct consul_ask *consul_keys_begin(struct edge_call *call)
 
     if (!ask)
         return NULL;
-    if (ns.size == 0) {
-        (void)edge_call_fault(call, PROBLEM_NOT_READY, "the peer has not joined its cluster yet");
-        return NULL;
-    }
+    if (ns.size == 0)
+        return edge_call_null(call, PROBLEM_NOT_READY, "the peer has not joined its cluster yet");
     /* The core ends a wait up to 1/16 early, but Consul never does. */
     ask->wait_ms += (ask->wait_ms + 14) / 15;
     ask->keys.flow.context = call->slot;

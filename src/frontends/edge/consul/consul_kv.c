@@ -106,10 +106,8 @@ static struct consul_ask *kv_begin(struct edge_call *call, enum op_kind kind)
     if (!ask || (call->parts[0].size > 0 && !edge_path_key(call, call->parts[0], &key)))
         return NULL;
     if (key.size == 0 &&
-        (kind == OP_PUT || !(ask->is_recursive || (ask->is_keys && kind == OP_GET)))) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "Missing key name");
-        return NULL;
-    }
+        (kind == OP_PUT || !(ask->is_recursive || (ask->is_keys && kind == OP_GET))))
+        return edge_call_null(call, PROBLEM_BAD_REQUEST, "Missing key name");
     if (kind == OP_PUT && !edge_key_check(call->fault, key))
         return NULL; /* listings could not show its name */
     if (kind != OP_GET && !ask->is_recursive &&
@@ -166,11 +164,9 @@ static void kv_show(struct edge_answer *answer, struct slice key, const struct r
     EDGE_PUT(&out, "[");
     consul_entry_put(&out, key, &entry, value->body);
     EDGE_PUT(&out, "]\n");
-    if (edge_out_end(&out, 0))
-        consul_reply_text(answer, entry.modified, slice_of(text.data, text.size));
-    else
-        answer->out.is_full = true; /* without memory the connection is closed */
-    buffer_close(&text);
+    consul_reply_head(answer, 200, entry.modified);
+    EDGE_PUT(&answer->out, "Content-Type: application/json\r\n");
+    edge_answer_buffer(answer, &text, edge_out_end(&out, 0));
 }
 
 void consul_kv_read(struct edge_answer *answer, const struct result *result)

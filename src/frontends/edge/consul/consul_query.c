@@ -53,15 +53,8 @@ static const struct {
 /* As Go reads them; a name without a value says yes. */
 static bool flag_read(struct slice text, bool *is_on)
 {
-    static const char *const words[] = {"",  "1", "t", "T",     "true",  "TRUE", "True",
-                                        "0", "f", "F", "false", "FALSE", "False"};
-
-    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
-        if (slice_equal(text, slice_text(words[i]))) {
-            *is_on = i < 7;
-            return true;
-        }
-    return false;
+    *is_on = text.size == 0 || edge_words_have("1 t T true TRUE True", text);
+    return *is_on || edge_words_have("0 f F false FALSE False", text);
 }
 
 static bool number_read(struct slice text, uint64_t *number)
@@ -151,18 +144,14 @@ struct consul_ask *consul_ask_read(struct edge_call *call)
     if (!ask)
         return NULL;
     if (!scope_is_default(call->head->fields[EDGE_FIELD_CONSUL_NAMESPACE]) ||
-        !scope_is_default(call->head->fields[EDGE_FIELD_CONSUL_PARTITION])) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+        !scope_is_default(call->head->fields[EDGE_FIELD_CONSUL_PARTITION]))
+        return edge_call_null(call, PROBLEM_BAD_REQUEST,
                               "X-Consul-Namespace and X-Consul-Partition must be empty or default");
-        return NULL;
-    }
     if (!strstr(call->slot->route->pattern, "{id...}")) {
         ask->name = edge_call_copy(call, call->parts[0]);
     } else if (call->parts[0].size == 0 ||
-               !edge_percent_decode(&call->slot->base.text, call->parts[0], '+', &ask->name)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "the ID is missing or badly encoded");
-        return NULL;
-    }
+               !edge_percent_decode(&call->slot->base.text, call->parts[0], '+', &ask->name))
+        return edge_call_null(call, PROBLEM_BAD_REQUEST, "the ID is missing or badly encoded");
     while (left.size > 0) {
         struct slice pair = text_split(&left, '&');
 
@@ -175,9 +164,8 @@ struct consul_ask *consul_ask_read(struct edge_call *call)
         ask->wait_ms = WAIT_MAX_MS;
     if (ask->datacenter.size == 0 || slice_equal(ask->datacenter, own))
         return ask;
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "No path to datacenter; this one is ",
+    return edge_call_null(call, PROBLEM_BAD_REQUEST, "No path to datacenter; this one is ",
                           call->edge->config.datacenter, " (consul.datacenter)");
-    return NULL;
 }
 
 enum edge_verdict consul_wait(struct edge_call *call, bool is_of_one, const char *fields)

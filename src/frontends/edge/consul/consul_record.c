@@ -83,7 +83,7 @@ static enum record_health record_check(const struct catalog *catalog, uint64_t i
             continue;
         stamp = catalog_reported(catalog, instance);
         if (seen)
-            (void)json_array_append_new(
+            edge_json_add(
                 seen, json_pack("{s:o,s:I,s:I}", "id", edge_json_text(id), "instance",
                                 (json_int_t)catalog_name(id8, instance->id), "stamp",
                                 (json_int_t)(stamp > instance->stamp ? stamp : instance->stamp)));
@@ -230,9 +230,9 @@ static bool record_checks(struct edge_call *call, const json_t *given, json_t *s
                                      NULL);
         if (!json_is_array(json_object_get(shown, name)))
             edge_json_put(shown, name, json_array());
-        (void)json_array_append_new(json_object_get(shown, name),
-                                    is_service ? json_pack("{s:O,s:s}", "ID", id, "Namespace", "")
-                                               : json_incref(id));
+        edge_json_add(json_object_get(shown, name),
+                      is_service ? json_pack("{s:O,s:s}", "ID", id, "Namespace", "")
+                                 : json_incref(id));
     }
     return true;
 }
@@ -290,11 +290,9 @@ static json_t *record_make(struct edge_call *call, const json_t *body, const str
         !record_node(call, node, &id8))
         return NULL;
     behavior = behavior.size > 0 ? behavior : slice_text("release");
-    if (!edge_words_have("release delete", behavior)) {
-        (void)edge_call_invalid(call, "Invalid Behavior setting: it must be release or delete",
-                                NULL);
-        return NULL;
-    }
+    if (!edge_words_have("release delete", behavior))
+        return edge_call_null(call, PROBLEM_BAD_REQUEST,
+                              "Invalid Behavior setting: it must be release or delete");
     record = json_pack("{s:{s:s,s:o,s:o,s:I,s:o,s:o,s:[],s:n},s:I,s:I}", "session", "ID",
                        consul_id_text(id, text), "Name", edge_json_text(name), "Node",
                        consul_node_name(call->edge, id8), "LockDelay", delay_ns, "Behavior",
@@ -314,13 +312,8 @@ static json_t *record_make(struct edge_call *call, const json_t *body, const str
 json_t *consul_record_parse(struct edge_call *call, struct slice body, const struct consul_id *id)
 {
     bool is_empty = body.size == 0 || slice_has_prefix(body, slice_text("null"));
-    json_t *json = edge_json_read(call, is_empty ? slice_text("{}") : body);
-    json_t *record = json ? record_make(call, json, id) : NULL;
+    json_auto_t *json = edge_json_read(call, is_empty ? slice_text("{}") : body);
+    json_auto_t *record = json ? record_make(call, json, id) : NULL;
 
-    if (record && !record_all_checks(call, json, record)) {
-        json_decref(record);
-        record = NULL;
-    }
-    json_decref(json);
-    return record;
+    return record && record_all_checks(call, json, record) ? json_incref(record) : NULL;
 }

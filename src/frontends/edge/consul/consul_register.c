@@ -123,13 +123,12 @@ static bool register_keep_checks(struct edge_call *call, uint64_t home,
                                  struct consul_definitions *all)
 {
     const struct catalog_instance *old = consul_live(call->edge, home, all->id);
-    json_t *extra;
+    json_auto_t *extra = NULL;
 
     if (!old || consul_ask_of(call->slot)->replaces_checks)
         return true;
     extra = consul_extra(&old->service);
     all->count += consul_keep_checks(all, old->service.checks, extra, SLICE_NONE);
-    json_decref(extra);
     return all->count <= SERVICE_CHECKS_MAX ||
            register_fail(call, "a service may have at most 16 checks",
                          "; add ?replace-existing-checks to drop its existing checks");
@@ -251,19 +250,17 @@ bool consul_record(struct edge_call *call, const json_t *json, uint64_t home)
     size_t part = SERVICE_RECORD_MAX, room = SERVICE_ID_MAX + part;
     uint8_t *at = buffer_reserve(&call->slot->base.body, room + 3 * part);
     struct writer out = writer_over(at, room);
+    json_auto_t *notes = json_object();
     struct lists lists;
-    bool is_good;
 
     if (!at)
         return edge_refuse(call->fault, PROBLEM_OVERLOADED, "out of memory");
     lists = (struct lists){.home = home,
                            .tags = writer_over(at + room, part),
                            .meta = writer_over(at + room + part, part),
-                           .checks.notes = json_object(),
+                           .checks.notes = notes,
                            .checks.out = writer_over(at + room + 2 * part, part)};
-    is_good = register_write(call, json, &lists, &out);
-    json_decref(lists.checks.notes);
-    return is_good;
+    return register_write(call, json, &lists, &out);
 }
 
 static enum edge_verdict register_plan(struct edge_call *call, struct consul_edit *edit,
@@ -294,8 +291,7 @@ static enum edge_verdict register_check_plan(struct edge_call *call, struct cons
     SCRATCH struct consul_draft draft;
     struct slice service, id, owner;
     char name[SERVICE_ID_MAX + 1];
-    json_t *check;
-    bool is_valid;
+    json_auto_t *check = NULL;
 
     if (!consul_scope(call, json) || !consul_check_id(call, json, &id) ||
         !consul_text(call, json, "ServiceID", SERVICE_ID_MAX, &service))
@@ -313,9 +309,7 @@ static enum edge_verdict register_check_plan(struct edge_call *call, struct cons
     check = json_pack("{s:o}", "CheckID", edge_json_text(id)); /* the first spelling counts */
     (void)json_object_update_missing(check, (json_t *)json);
     consul_draft_open(&draft, home, owner, old ? &old->service : NULL);
-    is_valid = consul_definition(call, check, &draft.checks);
-    json_decref(check);
-    return consul_draft_close(call, &draft, is_valid);
+    return consul_draft_close(call, &draft, consul_definition(call, check, &draft.checks));
 }
 
 enum edge_verdict consul_check_register(struct edge_call *call, struct slice body)

@@ -12,12 +12,10 @@ void consul_reply_head(struct edge_answer *answer, unsigned status, uint64_t ind
 {
     edge_answer_head(answer, status);
     edge_answer_no_store(answer);
-    EDGE_PUT(&answer->out, "X-Consul-Index: ");
-    edge_put_number(&answer->out, index > 0 ? index : 1);
-    if (reply_is_isolated(answer->edge))
-        EDGE_PUT(&answer->out, "\r\nX-Consul-KnownLeader: false\r\nX-Consul-LastContact: 0\r\n");
-    else
-        EDGE_PUT(&answer->out, "\r\nX-Consul-KnownLeader: true\r\nX-Consul-LastContact: 0\r\n");
+    edge_put_number_header(&answer->out, "X-Consul-Index: ", index > 0 ? index : 1);
+    edge_put_texts(&answer->out,
+                   "X-Consul-KnownLeader: ", reply_is_isolated(answer->edge) ? "false" : "true",
+                   "\r\nX-Consul-LastContact: 0\r\n", NULL);
 }
 
 void consul_reply(struct edge_answer *answer, uint64_t index, json_t *body)
@@ -25,6 +23,13 @@ void consul_reply(struct edge_answer *answer, uint64_t index, json_t *body)
     answer->slot->wants_msgpack = false;
     consul_reply_head(answer, 200, index);
     edge_answer_json(answer, body);
+}
+
+void consul_show(struct edge_answer *answer, json_t *body)
+{
+    const struct consul_ask *ask = consul_ask_of(answer->slot);
+
+    consul_reply(answer, consul_index(answer, ask->is_of_one ? ask->name : SLICE_NONE), body);
 }
 
 void consul_reply_text(struct edge_answer *answer, uint64_t index, struct slice body)
@@ -101,7 +106,7 @@ bool consul_takes(const struct edge_answer *answer, const struct catalog_instanc
 void consul_keep(const struct edge_answer *answer, json_t *into, json_t *row)
 {
     if (consul_filter_fits(consul_ask_of(answer->slot)->filter, row))
-        (void)json_array_append_new(into, row);
+        edge_json_add(into, row);
     else
         json_decref(row);
 }
@@ -208,20 +213,14 @@ json_t *consul_services_of(const struct edge_answer *answer, uint64_t id8)
 {
     const struct catalog *catalog = answer->edge->config.catalog;
     json_t *services = json_object();
-    char id[SERVICE_ID_MAX + 1];
 
     for (uint32_t i = 0; i < catalog_count(catalog); i++) {
         const struct catalog_instance *instance = catalog_at(catalog, i);
-        json_t *row;
+        json_auto_t *row = instance->home == id8 ? consul_service(answer->edge, instance) : NULL;
 
-        if (instance->home != id8)
-            continue;
-        row = consul_service(answer->edge, instance);
-        memcpy(id, instance->id.data, instance->id.size);
-        id[instance->id.size] = 0;
-        if (consul_filter_fits(consul_ask_of(answer->slot)->filter, row))
-            (void)json_object_set(services, id, row);
-        json_decref(row);
+        if (row && consul_filter_fits(consul_ask_of(answer->slot)->filter, row))
+            (void)json_object_setn(services, (const char *)instance->id.data, instance->id.size,
+                                   row);
     }
     return services;
 }

@@ -16,22 +16,17 @@ enum health consul_health(const struct edge *edge, const struct catalog_instance
 /* "8f1c02d4-77aa-0b3e-0000-000000000000": a UUID, with as much of the ID as all peers know. */
 json_t *consul_node_id(uint64_t id8)
 {
-    char text[40];
-
-    (void)snprintf(text, sizeof text, "%08x-%04x-%04x-0000-000000000000", (unsigned)(id8 >> 32),
-                   (unsigned)(id8 >> 16) & 0xffff, (unsigned)id8 & 0xffff);
-    return json_string(text);
+    return json_sprintf("%08x-%04x-%04x-0000-000000000000", (unsigned)(id8 >> 32),
+                        (unsigned)(id8 >> 16) & 0xffff, (unsigned)id8 & 0xffff);
 }
 
 /* Returns a field of the description of an external node, or NULL if `id8` is not such a node. */
 static json_t *row_external(const struct edge *edge, uint64_t id8, const char *name)
 {
     const struct catalog_instance *node = catalog_external(edge->config.catalog, id8);
-    json_t *extra = node ? consul_extra(&node->service) : NULL;
-    json_t *value = json_incref(json_object_get(extra, name));
+    json_auto_t *extra = node ? consul_extra(&node->service) : NULL;
 
-    json_decref(extra);
-    return value;
+    return json_incref(json_object_get(extra, name));
 }
 
 json_t *consul_node_name(const struct edge *edge, uint64_t id8)
@@ -50,11 +45,10 @@ const struct catalog_peer *consul_node_find(const struct edge *edge, struct slic
     const struct catalog_peer *found = catalog_peer_named(catalog, name);
 
     for (uint32_t i = 0; !found && i < catalog_peer_count(catalog); i++) {
-        json_t *id = consul_node_id(catalog_peer_at(catalog, i)->id8);
+        json_auto_t *id = consul_node_id(catalog_peer_at(catalog, i)->id8);
 
         if (slice_equal(name, slice_text(json_string_value(id))))
             found = catalog_peer_at(catalog, i);
-        json_decref(id);
     }
     return found;
 }
@@ -100,22 +94,16 @@ static json_t *row_node_meta(const struct edge *edge, uint64_t id8)
 bool consul_home_matches(const struct edge_answer *answer, uint64_t home)
 {
     const struct consul_ask *ask = consul_ask_of(answer->slot);
-    json_t *meta = ask->node_meta_count > 0 ? row_node_meta(answer->edge, home) : NULL;
-    bool matches = true;
+    json_auto_t *meta = ask->node_meta_count > 0 ? row_node_meta(answer->edge, home) : NULL;
 
-    for (unsigned i = 0; matches && i < ask->node_meta_count; i++) {
-        struct slice pair = ask->node_metas[i];
-        const uint8_t *colon = memchr(pair.data, ':', pair.size);
-        size_t size = colon ? (size_t)(colon - pair.data) : pair.size;
-        const char *value =
-            json_string_value(json_object_getn(meta, (const char *)pair.data, size));
+    for (unsigned i = 0; i < ask->node_meta_count; i++) {
+        struct slice wanted = ask->node_metas[i], name = text_split(&wanted, ':');
+        const json_t *value = json_object_getn(meta, (const char *)name.data, name.size);
 
-        matches =
-            value && slice_equal(slice_text(value),
-                                 colon ? slice_of(colon + 1, pair.size - size - 1) : SLICE_NONE);
+        if (!json_is_string(value) || !slice_equal(slice_text(json_string_value(value)), wanted))
+            return false;
     }
-    json_decref(meta);
-    return matches;
+    return true;
 }
 
 /* Fields of a peer or an external node, which a flat row has as well. */
@@ -148,12 +136,10 @@ json_t *consul_node(const struct edge *edge, uint64_t id8)
 
 json_t *consul_extra(const struct service *service)
 {
-    json_t *meta = edge_json_pairs(service->meta);
+    json_auto_t *meta = edge_json_pairs(service->meta);
     const char *text = json_string_value(json_object_get(meta, CONSUL_EXTRA));
-    json_t *extra = text ? json_loads(text, 0, NULL) : NULL;
 
-    json_decref(meta);
-    return extra;
+    return text ? json_loads(text, 0, NULL) : NULL;
 }
 
 /* Returns the tagged addresses. As in Consul, an IP address is the default for two of them. */

@@ -105,7 +105,6 @@ static enum edge_verdict body_start(struct edge_call *call)
     for (uint32_t i = 0; i < keys->txn->verb_count; i++) /* the commit has a second copy */
         keys->txn->held += 2 * keys->txn->verbs[i].value->size;
     edge_hold(keys->edge, 0, keys->txn->held);
-    keys->flow.context = call->slot;
     if (!consul_txn_start(&keys->flow))
         return edge_call_fault(call, keys->problem, keys->detail);
     body_audit(call->conn, keys);
@@ -279,8 +278,7 @@ enum edge_verdict consul_txn_body(struct edge_call *call, struct slice body)
 {
     struct consul_txn *txn = consul_ask_of(call->slot)->keys.txn;
     struct buffer text;
-    json_t *json = NULL;
-    bool is_valid;
+    json_auto_t *json = NULL;
 
     buffer_init(&text, 2 * (size_t)VALUE_SIZE_MAX);
     if (body_wrap(slice_skip_bom(body), &text))
@@ -288,9 +286,7 @@ enum edge_verdict consul_txn_body(struct edge_call *call, struct slice body)
     else
         (void)body_refuse(call, PROBLEM_OVERLOADED, "out of memory");
     buffer_close(&text);
-    is_valid = json && body_verbs(call, json_object_get(json, "ops"), txn);
-    json_decref(json);
-    if (!is_valid)
+    if (!json || !body_verbs(call, json_object_get(json, "ops"), txn))
         return VERDICT_FAULT;
     call->slot->is_dry_run = txn->is_done = txn->verb_count == 0;
     return txn->is_done ? VERDICT_OP : body_start(call);

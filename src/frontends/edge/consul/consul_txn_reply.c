@@ -71,14 +71,9 @@ static void reply_document(struct edge_answer *answer, const struct consul_txn *
     buffer_init(&text, EDGE_REPLY_MAX);
     edge_out_begin(&out, &text, 0);
     (txn->has_errors ? reply_errors : reply_results)(&out, txn);
-    if (edge_out_end(&out, 0)) {
-        consul_reply_head(answer, txn->has_errors ? 409 : 200, 0);
-        EDGE_PUT(&answer->out, "Content-Type: application/json\r\n");
-        edge_answer_document(answer, slice_of(text.data, text.size));
-    } else {
-        answer->out.is_full = true; /* without memory the connection is closed */
-    }
-    buffer_close(&text);
+    consul_reply_head(answer, txn->has_errors ? 409 : 200, 0);
+    EDGE_PUT(&answer->out, "Content-Type: application/json\r\n");
+    edge_answer_buffer(answer, &text, edge_out_end(&out, 0));
 }
 
 /* Answers with the error and returns true, unless the transaction was evaluated to its end. */

@@ -81,11 +81,11 @@ void etcd_members_reply(struct edge_answer *answer, const struct result *result)
             continue;
         shown = json_object();
         urls = json_array();
-        (void)json_array_append_new(urls, url);
+        edge_json_add(urls, url);
         etcd_member_id(shown, "ID", bytes_load_u64(member->id.bytes));
         edge_json_put(shown, "name", edge_json_label(&member->name));
         edge_json_put(shown, "clientURLs", urls);
-        (void)json_array_append_new(members, shown);
+        edge_json_add(members, shown);
     }
     edge_json_put(body, "members", members);
     etcd_send(answer, body);

@@ -102,7 +102,7 @@ void etcd_view_show(const struct edge *edge, const struct etcd_view *view,
     if (shown > 0 && !view->is_count_only) {
         kvs = json_array();
         for (uint32_t i = 0; i < shown; i++)
-            (void)json_array_append_new(kvs, etcd_entry(edge, &entries[i], !view->is_keys_only));
+            edge_json_add(kvs, etcd_entry(edge, &entries[i], !view->is_keys_only));
         edge_json_put(into, "kvs", kvs);
     }
     etcd_number(into, "count", count);

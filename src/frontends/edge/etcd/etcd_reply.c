@@ -123,19 +123,18 @@ void etcd_append(json_t *object, const char *name, json_t *item)
 {
     if (!json_object_get(object, name))
         edge_json_put(object, name, json_array());
-    (void)json_array_append_new(json_object_get(object, name), item);
+    edge_json_add(json_object_get(object, name), item);
 }
 
 json_t *etcd_document(const struct edge *edge, uint64_t revision)
 {
-    json_t *document = json_object(), *header = json_object();
+    json_t *header = json_object();
 
     etcd_number(header, "cluster_id", etcd_peer(edge)->born);
     etcd_member_id(header, "member_id", edge->config.id8);
     etcd_revision(edge, header, "revision", revision);
     etcd_number(header, "raft_term", 1);
-    edge_json_put(document, "header", header);
-    return document;
+    return EDGE_JSON({"header", header});
 }
 
 json_t *etcd_entry(const struct edge *edge, const struct table_entry *entry, bool has_value)

@@ -73,14 +73,10 @@ static json_t *watch_event(const struct edge *edge, const struct table_event *ev
                            const struct table_entry *before)
 {
     const struct table_entry gone = {.name = event->entry.name, .changed = event->revision};
-    json_t *told = json_object();
 
-    if (event->is_delete)
-        edge_json_put(told, "type", json_string("DELETE"));
-    edge_json_put(told, "kv", etcd_entry(edge, event->is_delete ? &gone : &event->entry, true));
-    if (before)
-        edge_json_put(told, "prev_kv", etcd_entry(edge, before, true));
-    return told;
+    return EDGE_JSON({"type", event->is_delete ? json_string("DELETE") : NULL},
+                     {"kv", etcd_entry(edge, event->is_delete ? &gone : &event->entry, true)},
+                     {"prev_kv", before ? etcd_entry(edge, before, true) : NULL});
 }
 
 /* Sends the new events. Returns false, and sends none, if a requested previous value is unknown. */
@@ -102,7 +98,7 @@ static bool watch_tell(struct edge_answer *answer, const struct table *table,
             before = watch_before(table, snapshot, event);
             is_complete &= before || event->entry.version == 1;
         }
-        (void)json_array_append_new(events, watch_event(answer->edge, event, before));
+        edge_json_add(events, watch_event(answer->edge, event, before));
     }
     if (is_complete && json_array_size(events) > 0) {
         document = watch_document(answer, table->latest);

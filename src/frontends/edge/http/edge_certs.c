@@ -8,14 +8,13 @@
 static struct certs_flow *cert_flow(struct edge_call *call, size_t size)
 {
     struct certs *certs = call->conn->edge->config.certs;
-    struct certs_flow *flow = call->slot->route_data = certs ? calloc(1, size) : NULL;
+    struct certs_flow *flow = certs ? edge_call_state(call, size) : NULL;
 
-    if (!flow) {
-        (void)edge_call_fault(call, certs ? PROBLEM_OVERLOADED : PROBLEM_NOT_IMPLEMENTED,
-                              certs ? "out of memory for the request"
-                                    : "this peer does not manage certificates");
+    if (!certs)
+        return edge_call_null(call, PROBLEM_NOT_IMPLEMENTED,
+                              "this peer does not manage certificates");
+    if (!flow)
         return NULL;
-    }
     certs_set_wall(certs, call->conn->edge->wall_ms);
     flow->certs = certs;
     return flow;
@@ -50,11 +49,6 @@ enum edge_verdict edge_certs_list(struct edge_call *call)
     return edge_call_flow(call, &flow->flow);
 }
 
-static json_t *cert_time(uint64_t ms)
-{
-    return ms ? edge_json_time(ms) : json_null();
-}
-
 static void cert_show(void *by_name, const struct cert_view *view)
 {
     static const char *const states[CERT_STATES] = {"valid", "expiring", "expired", "pending"};
@@ -62,10 +56,11 @@ static void cert_show(void *by_name, const struct cert_view *view)
     edge_json_put(by_name, view->name,
                   json_pack("{s:s, s:s, s:s, s:o, s:o, s:s?, s:i, s:s?, s:o}", "name", view->name,
                             "source", view->is_manual ? "manual" : "acme", "state",
-                            states[view->state], "not_before", cert_time(view->not_before_ms),
-                            "not_after", cert_time(view->not_after_ms), "issuer", view->issuer,
+                            states[view->state], "not_before",
+                            edge_json_time_or_null(view->not_before_ms), "not_after",
+                            edge_json_time_or_null(view->not_after_ms), "issuer", view->issuer,
                             "failures", (int)view->failures, "error", view->error, "next_attempt",
-                            cert_time(view->next_attempt_ms)));
+                            edge_json_time_or_null(view->next_attempt_ms)));
 }
 
 static int cert_compare(const void *a, const void *b)
@@ -109,7 +104,7 @@ enum edge_verdict edge_certs_add(struct edge_call *call)
 enum edge_verdict edge_certs_add_body(struct edge_call *call, struct slice body)
 {
     struct certs_add *add = call->slot->route_data;
-    json_t *request = edge_json_read(call, body);
+    json_auto_t *request = edge_json_read(call, body);
     const char *chain, *key, *error;
 
     if (!request)
@@ -117,7 +112,6 @@ enum edge_verdict edge_certs_add_body(struct edge_call *call, struct slice body)
     error = json_unpack(request, "{s:s, s:s !}", "chain", &chain, "key", &key) == 0
                 ? certs_add(add, slice_text(chain), slice_text(key))
                 : "the body must have `chain` and `key`, both as PEM text";
-    json_decref(request);
     if (error)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, error);
     return edge_call_flow(call, &add->base.flow);
@@ -142,7 +136,7 @@ void edge_certs_add_reply(struct edge_answer *answer, const struct result *resul
         return;
     names = json_array();
     for (unsigned i = 0; i < add->facts.name_count; i++)
-        (void)json_array_append_new(names, json_string(add->facts.names[i]));
+        edge_json_add(names, json_string(add->facts.names[i]));
     edge_json_reply(answer, 200, NULL, json_pack("{s:o}", "names", names));
 }
 

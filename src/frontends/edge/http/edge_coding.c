@@ -129,9 +129,7 @@ void edge_answer_coded(struct edge_answer *answer, enum edge_coding coding, stru
            : coding == CODING_GZIP ? coding_gzip(data, room, body)
                                    : ZSTD_compress(data, room, body.data, body.size, CODING_LEVEL);
     if (size > 0 && !ZSTD_isError(size)) {
-        EDGE_PUT(&answer->out, "Content-Encoding: ");
-        edge_put_text(&answer->out, CODING_NAMES[coding]);
-        EDGE_PUT(&answer->out, "\r\n");
+        edge_put_header(&answer->out, "Content-Encoding: ", slice_text(CODING_NAMES[coding]));
         edge_answer_body(answer, slice_of(data, size));
     } else {
         answer->out.is_full = true; /* no memory: the connection is cut */
@@ -149,4 +147,13 @@ void edge_answer_document(struct edge_answer *answer, struct slice body)
         edge_answer_coded(answer, answer->slot->coding, body);
     else
         edge_answer_body(answer, body);
+}
+
+void edge_answer_buffer(struct edge_answer *answer, struct buffer *body, bool is_complete)
+{
+    if (is_complete)
+        edge_answer_document(answer, slice_of(body->data, body->size));
+    else
+        answer->out.is_full = true;
+    buffer_close(body);
 }

@@ -62,7 +62,6 @@ bool edge_condition_parse(struct edge_call *call)
 
     for (size_t i = 0; i < 2; i++) {
         struct slice list = call->head->fields[rows[i].field];
-        bool is_good = true;
 
         if (!call->head->seen[rows[i].field])
             continue;
@@ -70,13 +69,11 @@ bool edge_condition_parse(struct edge_call *call)
             op->condition |= rows[i].any;
             continue;
         }
-        is_good = !(op->condition & CONDITION_MATCH) && edge_tags_parse(op, list, i == 1);
+        if (op->condition & CONDITION_MATCH || !edge_tags_parse(op, list, i == 1))
+            return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                               "If-Match and If-None-Match each take `*` or up to 8 entity tags, "
+                               "but only one of the two headers may list tags");
         op->condition |= rows[i].listed;
-        if (is_good)
-            continue;
-        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
-                           "If-Match and If-None-Match each take `*` or up to 8 entity tags, "
-                           "but only one of the two headers may list tags");
     }
     return true;
 }

@@ -11,11 +11,9 @@ void edge_answer_json(struct edge_answer *answer, json_t *body)
     buffer_init(&text, EDGE_REPLY_MAX);
     edge_put_text(&answer->out, is_packed ? "Content-Type: application/msgpack\r\n"
                                           : "Content-Type: application/json\r\n");
-    if (is_packed ? edge_msgpack_dump(&text, body) : edge_json_dump_digits(&text, body, digits))
-        edge_answer_document(answer, slice_of(text.data, text.size));
-    else
-        answer->out.is_full = true; /* no memory: the connection is cut */
-    buffer_close(&text);
+    edge_answer_buffer(answer, &text,
+                       is_packed ? edge_msgpack_dump(&text, body)
+                                 : edge_json_dump_digits(&text, body, digits));
     json_decref(body);
 }
 
@@ -61,13 +59,12 @@ static json_t *json_parse(struct edge_call *call, struct slice body)
     json_t *json;
 
     body = slice_skip_bom(body);
-    if (body.size == 0 || edge_json_is_deep(body)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              body.size
-                                  ? "the JSON body is nested too deeply: the limit is 32 levels"
-                                  : "the body is empty; a JSON object is expected");
-        return NULL;
-    }
+    if (body.size == 0)
+        return edge_call_null(call, PROBLEM_BAD_REQUEST,
+                              "the body is empty; a JSON object is expected");
+    if (edge_json_is_deep(body))
+        return edge_call_null(call, PROBLEM_BAD_REQUEST,
+                              "the JSON body is nested too deeply: the limit is 32 levels");
     json = json_loadb((const char *)body.data, body.size, JSON_REJECT_DUPLICATES | nul, &error);
     if (json && json_is_object(json))
         return json;

@@ -88,9 +88,7 @@ void edge_file_put_etag(struct edge_out *out, const struct file_info *info)
 {
     char etag[FILE_ETAG_SIZE];
 
-    EDGE_PUT(out, "ETag: \"");
-    edge_put_text(out, file_etag(info, etag));
-    EDGE_PUT(out, "\"\r\n");
+    edge_put_texts(out, "ETag: \"", file_etag(info, etag), "\"\r\n", NULL);
 }
 
 /* --- uploads */
@@ -179,15 +177,8 @@ void edge_download_begin(struct edge_download *download, struct edge_answer *ans
 
 void edge_download_put_range(const struct edge_download *download, struct edge_out *out)
 {
-    if (download->status != 206)
-        return;
-    EDGE_PUT(out, "Content-Range: bytes ");
-    edge_put_number(out, download->first);
-    EDGE_PUT(out, "-");
-    edge_put_number(out, download->end - 1);
-    EDGE_PUT(out, "/");
-    edge_put_number(out, download->read.info.size);
-    EDGE_PUT(out, "\r\n");
+    if (download->status == 206)
+        edge_put_content_range(out, download->first, download->end, download->read.info.size);
 }
 
 void edge_download_send(struct edge_download *download, struct edge_answer *answer)

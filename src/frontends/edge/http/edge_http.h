@@ -41,8 +41,6 @@ void edge_answer_uncached(struct edge_answer *answer, unsigned status, const str
 void edge_answer_acks(struct edge_answer *answer, const struct result *result);
 /* edge_put_methods writes a field that lists methods. */
 void edge_put_methods(struct edge_out *out, const char *name, unsigned methods);
-/* edge_answer_allow writes Allow from slot->allow. */
-void edge_answer_allow(struct edge_answer *answer);
 /* edge_answer_body ends the fields and writes the body, unless it is HEAD's. */
 void edge_answer_body(struct edge_answer *answer, struct slice body);
 /* edge_answer_empty ends the fields of 204, 304 and other replies without a body. */
@@ -133,6 +131,9 @@ bool edge_coding_may(const struct result_value *value);
 void edge_answer_coded(struct edge_answer *answer, enum edge_coding coding, struct slice body);
 /* edge_answer_document is edge_answer_body for what this room made: compressed if asked. */
 void edge_answer_document(struct edge_answer *answer, struct slice body);
+/* edge_answer_buffer does the same with a buffer, and frees it. Unless `is_complete`, memory ran
+ * out while it was written, and the connection is cut. */
+void edge_answer_buffer(struct edge_answer *answer, struct buffer *body, bool is_complete);
 
 /* --- edge_trace.c */
 /* edge_trace_read takes the id out of a traceparent; one that is not valid is none. */
@@ -184,6 +185,8 @@ void edge_instance_missing(struct edge_call *call, const char *what, struct slic
 bool edge_path_ns(struct edge_call *call, struct slice raw, struct slice *ns);
 bool edge_path_key(struct edge_call *call, struct slice raw, struct slice *key);
 bool edge_call_key(struct edge_call *call, struct slice *key);
+/* edge_call_ns makes the first part of the path the namespace of the slot and of the op. */
+bool edge_call_ns(struct edge_call *call);
 /* edge_consul_ns returns the namespace of Consul's keys; empty until the peer can know it. */
 struct slice edge_consul_ns(const struct edge *edge);
 
@@ -199,6 +202,11 @@ bool edge_query_get(const struct edge_call *call, const char *name, struct slice
 /* edge_query_choice reads a parameter that is one of `words` (separated by spaces): the index of
  * the word, -1 when absent, -2 when it is none of them (call->fault). */
 int edge_query_choice(struct edge_call *call, const char *name, const char *words);
+/* edge_query_flag reads a parameter that is true or false, and false when absent. It returns false
+ * for any other value (call->fault). */
+bool edge_query_flag(struct edge_call *call, const char *name, bool *is_true);
+/* edge_query_prefix reads the parameter `prefix` as the start of a row name; false: call->fault. */
+bool edge_query_prefix(struct edge_call *call, struct slice *prefix);
 /* edge_query_duration reads a duration between `low` and `high` ms; false: call->fault. Absent
  * leaves `ms` alone. */
 bool edge_query_duration(struct edge_call *call, const char *name, const uint32_t range[2],
@@ -262,6 +270,8 @@ unsigned edge_range_cut(const struct http_slot *slot, uint64_t etag, struct slic
                         uint64_t *first);
 /* edge_range_select narrows the bytes from 0 to `end` to a Range header, with the same results. */
 unsigned edge_range_select(struct slice range, uint64_t *first, uint64_t *end);
+/* edge_put_content_range writes that header for the bytes from `first` up to `end`, of `size`. */
+void edge_put_content_range(struct edge_out *out, uint64_t first, uint64_t end, uint64_t size);
 /* edge_range_is_whole tells whether a Content-Range is of all bytes there are. */
 bool edge_range_is_whole(struct slice text);
 

@@ -4,18 +4,10 @@
 #include "edge_http.h"
 #include "ensure.h"
 
-/* `name` is with what stands between it and the value. */
-static void edge_meta_field(struct edge_out *out, const char *name, struct slice value)
-{
-    edge_put_text(out, name);
-    edge_put_slice(out, value);
-    EDGE_PUT(out, "\r\n");
-}
-
 void edge_put_value_field(struct edge_out *out, const char *name, struct slice value)
 {
     if (value.size > 0 && field_is_value(value))
-        edge_meta_field(out, name, value);
+        edge_put_header(out, name, value);
 }
 
 static void edge_meta_tag_copy(struct edge_call *call, enum meta_tag tag, size_t size)
@@ -106,7 +98,7 @@ void edge_meta_cache(struct edge_out *out, struct slice meta)
 {
     struct slice value = edge_meta_find(meta, META_CACHE_CONTROL);
 
-    edge_meta_field(out, "Cache-Control: ", value.size ? value : slice_text("no-store"));
+    edge_put_header(out, "Cache-Control: ", value.size ? value : slice_text("no-store"));
 }
 
 void edge_meta_describe(struct edge_out *out, struct slice meta)
@@ -120,11 +112,11 @@ void edge_meta_describe(struct edge_out *out, struct slice meta)
             continue;
         if (tag == META_CONTENT_TYPE && !has_type) {
             has_type = true;
-            edge_meta_field(out, "Content-Type: ", value);
+            edge_put_header(out, "Content-Type: ", value);
         } else if (tag == META_CONTENT_ENCODING) {
-            edge_meta_field(out, "Content-Encoding: ", value);
+            edge_put_header(out, "Content-Encoding: ", value);
         } else if (tag == META_USER) {
-            edge_meta_field(out, "Gossamer-Meta-", value);
+            edge_put_header(out, "Gossamer-Meta-", value);
         }
     }
     if (!has_type)

@@ -77,6 +77,14 @@ bool edge_path_ns(struct edge_call *call, struct slice raw, struct slice *ns)
     return true;
 }
 
+bool edge_call_ns(struct edge_call *call)
+{
+    if (!edge_path_ns(call, call->parts[0], &call->slot->ns))
+        return false;
+    call->op->ns = call->slot->ns;
+    return true;
+}
+
 bool edge_call_key(struct edge_call *call, struct slice *key)
 {
     uint8_t room[KEY_SIZE_MAX];

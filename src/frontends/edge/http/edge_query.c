@@ -122,7 +122,6 @@ static bool edge_query_one(struct edge_call *call, struct slice pair)
 bool edge_query_parse(struct edge_call *call)
 {
     struct slice left = call->head->query;
-    int timing;
 
     call->param_count = call->letters = 0;
     while (left.size) {
@@ -131,11 +130,11 @@ bool edge_query_parse(struct edge_call *call)
         if (pair.size && !edge_query_one(call, pair))
             return false;
     }
-    timing = edge_query_choice(call, "timing", "true false");
-    call->slot->is_timed = timing == 0;
+    if (!edge_query_flag(call, "timing", &call->slot->is_timed))
+        return false;
     if (call->slot->is_timed)
         edge_trace_make(call->edge, call->slot);
-    return timing != -2;
+    return true;
 }
 
 bool edge_query_get(const struct edge_call *call, const char *name, struct slice *value)
@@ -166,6 +165,20 @@ int edge_query_choice(struct edge_call *call, const char *name, const char *word
                    "\" has an invalid value", NULL);
     edge_fault_hint(call->fault, "allowed: ", words, NULL);
     return -2;
+}
+
+bool edge_query_flag(struct edge_call *call, const char *name, bool *is_true)
+{
+    int choice = edge_query_choice(call, name, "true false");
+
+    *is_true = choice == 0;
+    return choice != -2;
+}
+
+bool edge_query_prefix(struct edge_call *call, struct slice *prefix)
+{
+    return !edge_query_get(call, "prefix", prefix) || prefix->size == 0 ||
+           edge_call_key(call, prefix);
 }
 
 static const struct {

@@ -44,6 +44,17 @@ static bool range_is_of(struct slice tag, uint64_t etag)
             edge_etag_parse(slice_of(tag.data + 1, 11), &wanted) && wanted == etag);
 }
 
+void edge_put_content_range(struct edge_out *out, uint64_t first, uint64_t end, uint64_t size)
+{
+    EDGE_PUT(out, "Content-Range: bytes ");
+    edge_put_number(out, first);
+    EDGE_PUT(out, "-");
+    edge_put_number(out, end - 1);
+    EDGE_PUT(out, "/");
+    edge_put_number(out, size);
+    EDGE_PUT(out, "\r\n");
+}
+
 bool edge_range_is_whole(struct slice text)
 {
     uint64_t first, last, size;

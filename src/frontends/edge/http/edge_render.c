@@ -193,23 +193,16 @@ void edge_put_methods(struct edge_out *out, const char *name, unsigned methods)
     } names[] = {{EDGE_GET, "GET"},        {EDGE_HEAD, "HEAD"},     {EDGE_PUT, "PUT"},
                  {EDGE_POST, "POST"},      {EDGE_DELETE, "DELETE"}, {EDGE_PATCH, "PATCH"},
                  {EDGE_OPTIONS, "OPTIONS"}};
-    bool is_first = true;
+    const char *separator = "";
 
     edge_put_text(out, name);
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (!(methods & names[i].method))
             continue;
-        if (!is_first)
-            EDGE_PUT(out, ", ");
-        is_first = false;
-        edge_put_text(out, names[i].name);
+        edge_put_texts(out, separator, names[i].name, NULL);
+        separator = ", ";
     }
     EDGE_PUT(out, "\r\n");
-}
-
-void edge_answer_allow(struct edge_answer *answer)
-{
-    edge_put_methods(&answer->out, "Allow: ", answer->slot->allow);
 }
 
 void edge_answer_body(struct edge_answer *answer, struct slice body)
@@ -237,9 +230,7 @@ void edge_answer_text(struct edge_answer *answer, unsigned status, const char *t
                       struct slice body)
 {
     edge_answer_uncached(answer, status, NULL);
-    EDGE_PUT(&answer->out, "Content-Type: ");
-    edge_put_text(&answer->out, type);
-    EDGE_PUT(&answer->out, "\r\n");
+    edge_put_header(&answer->out, "Content-Type: ", slice_text(type));
     edge_answer_document(answer, body);
 }
 
@@ -275,20 +266,12 @@ static enum outcome edge_outcome(const struct http_slot *slot, unsigned status,
 
 static void edge_put_outcome(struct edge_out *out, enum outcome outcome)
 {
-    switch (outcome) {
-    case OUTCOME_NONE:
-        return;
-    case OUTCOME_NOT_STORED:
+    if (outcome == OUTCOME_NOT_STORED)
         EDGE_PUT(out, ",\"outcome\":\"not-stored\",\"definite\":true");
-        return;
-    case OUTCOME_PARTIAL:
+    else if (outcome == OUTCOME_PARTIAL)
         EDGE_PUT(out, ",\"outcome\":\"stored-partial\",\"definite\":false");
-        return;
-    case OUTCOME_UNKNOWN:
+    else if (outcome != OUTCOME_NONE)
         EDGE_PUT(out, ",\"outcome\":\"unknown\",\"definite\":false");
-        return;
-    }
-    EDGE_PUT(out, ",\"outcome\":\"unknown\",\"definite\":false");
 }
 
 void edge_put_problem(struct edge_out *out, const struct edge_answer *answer,
@@ -332,18 +315,15 @@ static void edge_answer_fault_fields(struct edge_answer *answer, const struct ed
     struct edge_out *out = &answer->out;
 
     if (fault->problem == PROBLEM_METHOD_NOT_ALLOWED)
-        edge_answer_allow(answer);
+        edge_put_methods(out, "Allow: ", answer->slot->allow);
     if (fault->problem == PROBLEM_UNAUTHENTICATED)
         EDGE_PUT(out, "WWW-Authenticate: Bearer\r\n");
     if (answer->status == 503 && fault->problem == PROBLEM_OVERLOADED && answer->slot->is_stream)
         EDGE_PUT(out, "Retry-After: 5\r\n"); /* who waits does so for long */
     else if (answer->status == 503)
         EDGE_PUT(out, "Retry-After: 1\r\n");
-    if (answer->status == 416) {
-        EDGE_PUT(out, "Content-Range: bytes */");
-        edge_put_number(out, answer->slot->body_size);
-        EDGE_PUT(out, "\r\n");
-    }
+    if (answer->status == 416)
+        edge_put_number_header(out, "Content-Range: bytes */", answer->slot->body_size);
     if (!result || !result->total)
         return;
     edge_answer_acks(answer, result);
@@ -358,12 +338,7 @@ static void edge_answer_fault_fields(struct edge_answer *answer, const struct ed
 /* What is wrong and what helps, in one line: clients of Consul show the body as it is. */
 static void edge_put_words(struct edge_out *out, const struct edge_fault *fault)
 {
-    edge_put_text(out, fault->detail);
-    if (fault->hint[0]) {
-        EDGE_PUT(out, "; ");
-        edge_put_text(out, fault->hint);
-    }
-    EDGE_PUT(out, "\n");
+    edge_put_texts(out, fault->detail, fault->hint[0] ? "; " : "", fault->hint, "\n", NULL);
 }
 
 void edge_answer_fault(struct edge_answer *answer, const struct edge_fault *fault,

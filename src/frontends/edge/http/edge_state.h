@@ -63,6 +63,11 @@ struct http_slot;
 struct edge_call;
 struct edge_answer;
 
+/* The handlers of a route, as described in its row. */
+typedef enum edge_verdict edge_build(struct edge_call *call);
+typedef enum edge_verdict edge_finish(struct edge_call *call, struct slice body);
+typedef void edge_render(struct edge_answer *answer, const struct result *result);
+
 /* One row of the route table: the decision to permit is taken on the same row that runs. */
 struct edge_route {
     const char *pattern; /* "{x}" is one segment, "{x...}" the rest */
@@ -74,13 +79,13 @@ struct edge_route {
     const char *later;  /* parameters with a meaning that is not built yet: 501 */
     enum op_kind kind;  /* of the op; 0: `build` decides */
                         /* makes the op from the head; NULL if the kind is all that it needs */
-    enum edge_verdict (*build)(struct edge_call *call);
+    edge_build *build;
     /* completes the op from the body; NULL when there is nothing to do */
-    enum edge_verdict (*finish)(struct edge_call *call, struct slice body);
+    edge_finish *finish;
     /* renders an error and returns true, if the result is one; NULL: `reply` does that too */
     bool (*refuse)(struct edge_answer *answer, const struct result *result);
     /* renders the answer; result is NULL after VERDICT_LOCAL */
-    void (*reply)(struct edge_answer *answer, const struct result *result);
+    edge_render *reply;
     const char *summary; /* for /openapi.json */
     const char *example; /* "STATUS,.. TARGET BODY" as a new cluster answers it, and the other
                           * successes; locks of a namespace `strong` that is one. NULL: none */
@@ -257,6 +262,8 @@ static inline enum edge_verdict edge_call_steps(struct edge_call *call, struct f
 
 /* edge_call_fault sets call->fault and returns VERDICT_FAULT; texts up to NULL. */
 #define edge_call_fault(call, ...) (edge_fault_set((call)->fault, __VA_ARGS__, NULL), VERDICT_FAULT)
+/* edge_call_null does the same for a function that returns a pointer. */
+#define edge_call_null(call, ...) (edge_fault_set((call)->fault, __VA_ARGS__, NULL), NULL)
 /* edge_call_invalid sets a bad request with a hint, which may be NULL, and returns false. */
 static inline bool edge_call_invalid(struct edge_call *call, const char *detail, const char *hint)
 {

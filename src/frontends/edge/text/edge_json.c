@@ -4,6 +4,15 @@
 #include "ensure.h"
 #include "hash.h"
 
+json_t *edge_json_object(const struct edge_json_pair *pairs)
+{
+    json_t *object = json_object();
+
+    for (; pairs->name; pairs++)
+        edge_json_put(object, pairs->name, pairs->value);
+    return object;
+}
+
 json_t *edge_json_text(struct slice text)
 {
     json_t *json = text.size ? json_stringn((const char *)text.data, text.size) : NULL;
@@ -47,6 +56,13 @@ json_t *edge_json_number(uint64_t number)
     return json_integer((json_int_t)(number & INT64_MAX));
 }
 
+json_t *edge_json_decimal(uint64_t number)
+{
+    char text[EDGE_NUMBER_TEXT];
+
+    return json_string(edge_text_number(text, number));
+}
+
 json_t *edge_json_u64(uint64_t number)
 {
     uint8_t bytes[8];
@@ -73,6 +89,11 @@ json_t *edge_json_time(uint64_t wall_ms)
 
     date_rfc3339(wall_ms, text);
     return json_stringn(text, sizeof text);
+}
+
+json_t *edge_json_time_or_null(uint64_t wall_ms)
+{
+    return wall_ms ? edge_json_time(wall_ms) : json_null();
 }
 
 json_t *edge_json_address(const struct address *address)
@@ -104,7 +125,7 @@ json_t *edge_json_tags(struct slice tags)
     json_t *list = json_array();
 
     while (reader_left(&in) > 0)
-        (void)json_array_append_new(list, edge_json_text(read_slice(&in, read_u8(&in))));
+        edge_json_add(list, edge_json_text(read_slice(&in, read_u8(&in))));
     return list;
 }
 

@@ -31,6 +31,8 @@ json_t *edge_json_name(struct slice name);
 json_t *edge_json_label(const struct label *label);
 /* edge_json_number makes a number; of one that JSON cannot hold, its lower 63 bits. */
 json_t *edge_json_number(uint64_t number);
+/* edge_json_decimal makes a string of all 64 bits, because JavaScript would round a number. */
+json_t *edge_json_decimal(uint64_t number);
 /* edge_json_hex makes a string of hex digits, edge_json_u64 one of 16 of them. */
 json_t *edge_json_hex(const void *data, size_t size);
 json_t *edge_json_u64(uint64_t number);
@@ -39,6 +41,8 @@ json_t *edge_json_etag(uint64_t etag);
 /* edge_json_time makes an RFC 3339 time, edge_json_address "ip:port". */
 json_t *edge_json_time(uint64_t wall_ms);
 json_t *edge_json_address(const struct address *address);
+/* edge_json_time_or_null makes null of the time 0. */
+json_t *edge_json_time_or_null(uint64_t wall_ms);
 /* edge_json_host makes the same without a port, empty without an address (NULL, family 0). */
 json_t *edge_json_host(const struct address *address);
 /* edge_json_tags and edge_json_pairs make a list and an object of those of a struct service. */
@@ -69,5 +73,20 @@ static inline void edge_json_put(json_t *object, const char *name, json_t *value
 {
     (void)json_object_set_new_nocheck(object, name, value);
 }
+
+/* edge_json_add appends to a list in the same way. */
+static inline void edge_json_add(json_t *list, json_t *value)
+{
+    (void)json_array_append_new(list, value);
+}
+
+/* EDGE_JSON({"name", value}, ...) makes an object, and takes over the values. A field whose value
+ * is NULL is left out. The values are evaluated in any order. */
+struct edge_json_pair {
+    const char *name;
+    json_t *value;
+};
+json_t *edge_json_object(const struct edge_json_pair *pairs);
+#define EDGE_JSON(...) edge_json_object((const struct edge_json_pair[]){__VA_ARGS__, {0}})
 
 #endif

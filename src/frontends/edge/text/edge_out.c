@@ -1,5 +1,6 @@
 /* edge_out.c: the few forms in which the edge spells numbers and bytes. */
 #include "edge_text.h"
+#include <stdarg.h>
 #include "text.h"
 #include "ensure.h"
 #include "field.h"
@@ -47,6 +48,16 @@ struct edge_out *edge_scratch_open(struct edge_scratch *scratch, size_t size, si
     buffer_init(&scratch->buffer, max);
     edge_out_begin(&scratch->out, &scratch->buffer, size);
     return &scratch->out;
+}
+
+void edge_put_texts(struct edge_out *out, ...)
+{
+    va_list texts;
+
+    va_start(texts, out);
+    for (const char *text; (text = va_arg(texts, const char *));)
+        edge_put_text(out, text);
+    va_end(texts);
 }
 
 void edge_put_number(struct edge_out *out, uint64_t number)

@@ -63,6 +63,21 @@ static inline void edge_put_label(struct edge_out *out, const struct label *labe
 /* edge_put_number appends a number in decimal, edge_put_digits with exactly `width` digits. */
 void edge_put_number(struct edge_out *out, uint64_t number);
 void edge_put_digits(struct edge_out *out, uint64_t number, unsigned width);
+/* edge_put_texts appends the texts up to NULL. */
+void edge_put_texts(struct edge_out *out, ...);
+/* edge_put_header appends a header line; `name` includes its colon and space. */
+static inline void edge_put_header(struct edge_out *out, const char *name, struct slice value)
+{
+    edge_put_text(out, name);
+    edge_put_slice(out, value);
+    EDGE_PUT(out, "\r\n");
+}
+static inline void edge_put_number_header(struct edge_out *out, const char *name, uint64_t number)
+{
+    edge_put_text(out, name);
+    edge_put_number(out, number);
+    EDGE_PUT(out, "\r\n");
+}
 /* edge_put_date appends a date of RFC 3339. */
 void edge_put_date(struct edge_out *out, uint64_t wall_ms);
 /* edge_put_hex appends bytes as lower-case hex. */

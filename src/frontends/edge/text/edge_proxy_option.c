@@ -319,7 +319,7 @@ static json_t *option_lines_json(struct slice lines)
     struct slice line;
 
     while (array && route_line_next(&lines, &line))
-        (void)json_array_append_new(array, edge_json_text(line));
+        edge_json_add(array, edge_json_text(line));
     return array;
 }
 
