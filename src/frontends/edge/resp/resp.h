@@ -226,6 +226,11 @@ static inline struct resp *resp_of(const struct edge_conn *conn)
     return (struct resp *)conn;
 }
 
+/* resp_ns returns the namespace of the selected database. */
+static inline struct slice resp_ns(const struct resp *resp)
+{
+    return slice_of(resp->ns, resp->ns_size);
+}
 static inline struct resp_slot *resp_slot_at(const struct edge_ring *ring, uint32_t number)
 {
     return (struct resp_slot *)edge_ring_at(ring, number);
@@ -410,11 +415,9 @@ static inline bool resp_is_full(const struct resp *resp)
     const struct edge_config *config = &resp->base.edge->config;
 
     return resp_peer(resp->base.edge)->has_maxmemory && config->full &&
-           config->full(config->context, slice_of(resp->ns, resp->ns_size));
+           config->full(config->context, resp_ns(resp));
 }
 #define RESP_OOM "OOM command not allowed when used memory > 'maxmemory'."
-/* resp_memory_now tells how much memory the peer has. */
-struct edge_memory resp_memory_now(const struct resp_call *call);
 /* resp_memory_tell answers MEMORY, but for USAGE. */
 enum resp_verdict resp_memory_tell(struct resp_call *call);
 
@@ -492,8 +495,6 @@ enum resp_hollow {
  * room for it. */
 bool resp_hollow_hears(struct resp_call *call, const struct result **result, struct result *shown);
 enum resp_verdict resp_hollow_build(struct resp_call *call);
-/* resp_is_hollow tells whether a page of a collection says that nothing is in it. */
-bool resp_is_hollow(const struct result *page);
 /* resp_is_field returns whether a path is that of a map's register or counter, and sets `field`. */
 bool resp_is_field(struct slice path, struct slice *field);
 
@@ -512,6 +513,9 @@ static inline void resp_edit_ask(struct resp_call *call, struct slice steps)
     call->op->kv.returns_value = true;
     call->op->kv.body = steps;
 }
+/* resp_command_ask does so with one command, kept in the slot's text. False: it does not fit. */
+bool resp_command_ask(struct resp_call *call, bool is_resp3, const struct slice *args,
+                      uint32_t count);
 /* resp_txn_ask makes call->op a transaction of `parts`. */
 static inline void resp_txn_ask(struct resp_call *call, struct slice parts)
 {
@@ -526,16 +530,9 @@ static inline void resp_steps_clear(struct buffer *text)
     text->max = VALUE_SIZE_MAX;
 }
 
-/* --- resp_scan.c: which of Redis' types keys have; `type` is what the client wants */
-/* resp_kind_is_vague tells whether a key that was listed may be of this type. */
+/* --- resp_scan.c */
+/* resp_kind_is_vague tells whether a listed key may be of `type`, which the client wants. */
 bool resp_kind_is_vague(struct slice type, const struct result_item *item);
-/* resp_kind_add puts a question into the slot's text, behind resp.size; false: no memory. */
-bool resp_kind_add(struct resp_call *call, struct slice name);
-/* resp_kind_ask makes call->op of all questions; resp_kind_hear puts the keys that are of the type,
- * and counts them in resp.last. False: that is no answer. */
-enum resp_verdict resp_kind_ask(struct resp_call *call);
-bool resp_kind_hear(const struct resp_call *call, const struct result *result, struct slice type,
-                    struct edge_out *out);
 
 /* --- resp_select.c */
 /* resp_is_early tells whether a command has to come again, because its database is about to get one
@@ -642,9 +639,6 @@ uint8_t resp_exclusive(const struct resp_call *call);
 /* resp_notify_text spells what resp_notify_read reads. */
 #define NOTIFY_TEXT 16u
 const char *resp_notify_text(unsigned notify, char into[NOTIFY_TEXT]);
-/* resp_notify_ask adds to a SUBSCRIBE the databases whose keyspace events a name may cover; false:
- * call->fault. */
-bool resp_notify_ask(struct resp_call *call, struct slice name, bool is_pattern);
 
 /* --- resp_put.c: replies */
 void resp_put_bulk(struct edge_out *out, struct slice bytes);
@@ -657,6 +651,17 @@ void resp_put_number_field(struct edge_out *out, const char *name, int64_t numbe
 static inline enum resp_verdict resp_ok(struct resp_call *call)
 {
     EDGE_PUT(call->out, "+OK\r\n");
+    return RESP_DONE;
+}
+/* These write the whole reply of a command. */
+static inline enum resp_verdict resp_reply_number(struct resp_call *call, int64_t number)
+{
+    resp_put_number(call->out, number);
+    return RESP_DONE;
+}
+static inline enum resp_verdict resp_reply_bulk(struct resp_call *call, struct slice bytes)
+{
+    resp_put_bulk(call->out, bytes);
     return RESP_DONE;
 }
 /* resp_null_array returns the reply for an absent array, as after a wait that has timed out. */
@@ -724,11 +729,10 @@ bool resp_value_text(const struct result *result, char number[EDGE_NUMBER_TEXT],
 #define REDIS_VERSION "7.0.0" /* whose commands these are: clients ask before they use them */
 
 /* --- what handlers share. Those that return bool: false, and call->fault says why */
-/* resp_key checks a key and makes it that of call->op; resp_name checks a member or a field. */
+/* resp_key checks a key and makes it that of call->op. */
 bool resp_key(struct resp_call *call, struct slice key);
 /* resp_key_name gives the name a key has in rows (keyname.h), until the next one is asked for. */
 bool resp_key_name(struct resp_call *call, struct slice key, struct slice *name);
-bool resp_name(struct resp_call *call, struct slice name);
 /* resp_text copies a few bytes of an op into the slot, where they stay until its next step. */
 bool resp_text(struct resp_call *call, struct slice bytes, struct slice *copy);
 /* resp_refused makes the fault of a result that is no success, resp_other_type that of a key with
@@ -754,6 +758,9 @@ enum resp_verdict resp_answer_word(struct resp_call *call, const struct resp_wor
 enum resp_verdict resp_too_large(struct resp_call *call);
 
 /* --- what the rows name */
+
+typedef enum resp_verdict resp_builder(struct resp_call *call);
+typedef enum resp_verdict resp_renderer(struct resp_call *call, const struct result *result);
 #define RESP_BUILD(name) enum resp_verdict name(struct resp_call *call)
 #define RESP_RENDER(name)                                                                          \
     enum resp_verdict name(struct resp_call *call, const struct result *result)

@@ -301,5 +301,5 @@ void resp_op_reset(struct resp_call *call)
     *call->op = (struct op){.kind = OP_GET,
                             .is_brief = true,
                             .lock = call->resp->atomic.lock,
-                            .ns = slice_of(call->resp->ns, call->resp->ns_size)};
+                            .ns = resp_ns(call->resp)};
 }

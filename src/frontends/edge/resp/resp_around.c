@@ -159,8 +159,7 @@ RESP_RENDER(resp_replicas)
         return resp_refused(call, result);
     space = &result->spaces.items[0].full;
     is_single = space->consistency == CONSISTENCY_ONE && space->conflict != CONFLICT_STRONG;
-    resp_put_number(call->out, is_single ? 0 : space->replicas / 2);
-    return RESP_DONE;
+    return resp_reply_number(call, is_single ? 0 : space->replicas / 2);
 }
 
 /* --- MOVE key db, and COPY key target DB db. The first op reads the value and its revision. The
@@ -288,7 +287,7 @@ static enum resp_verdict transfer_prepare(struct resp_call *call, const struct t
         restore[2] = slice_of(expiry.data + 1, expiry.size - 3);
     call->slot->base.text.size = 0;
     return transfer_put_part(
-               call, slice_of(call->resp->ns, call->resp->ns_size),
+               call, resp_ns(call->resp),
                (struct edit_step){.kind = EDIT_IF_REVISION, .number = (int64_t)result->revision},
                source, 2) &&
                    transfer_put_part(
@@ -315,19 +314,15 @@ RESP_RENDER(resp_transferred)
         return RESP_FAULT;
     if (work->step % 2 == 0) {
         /* If the source is unchanged after a refused transaction, the target existed. */
-        if (work->step > 0 && !transfer.replaces && result->revision == (uint64_t)work->number) {
-            resp_put_number(call->out, 0);
-            return RESP_DONE;
-        }
+        if (work->step > 0 && !transfer.replaces && result->revision == (uint64_t)work->number)
+            return resp_reply_number(call, 0);
         work->number = (int64_t)result->revision;
         return transfer_prepare(call, &transfer, result);
     }
     if (!txn_reply_open(result->values[0].body, &reply))
         return resp_no_reply(call);
-    if (reply.is_then) {
-        resp_put_number(call->out, 1);
-        return RESP_DONE;
-    }
+    if (reply.is_then)
+        return resp_reply_number(call, 1);
     return work->step < 2 * TRANSFER_TRIES
                ? RESP_OP
                : resp_fault(call, PROBLEM_OVERLOADED,

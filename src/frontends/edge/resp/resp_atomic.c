@@ -115,7 +115,6 @@ enum resp_verdict resp_atomic_check(struct resp_call *call)
 enum resp_verdict resp_atomic_size_ask(struct resp_call *part)
 {
     const struct slice args[] = {slice_text("memory"), slice_text("usage"), part->part[0]};
-    struct buffer *text = &part->slot->base.text;
 
     if (!resp_key(part, part->part[0]))
         return RESP_FAULT;
@@ -123,10 +122,8 @@ enum resp_verdict resp_atomic_size_ask(struct resp_call *part)
         return atomic_seen_by(part)->revision == 0 ? resp_watch_mark(part) : RESP_DONE;
     if (part->resp->atomic.bytes > RESP_DELETE_TXN_BYTES)
         return RESP_DONE;
-    resp_steps_clear(text);
-    if (!redis_step_put(text, EDIT_CALL, false, args, 3))
+    if (!resp_command_ask(part, false, args, 3))
         return resp_fault(part, PROBLEM_OVERLOADED, "no memory");
-    resp_edit_ask(part, slice_of(text->data, text->size));
     return RESP_OP;
 }
 

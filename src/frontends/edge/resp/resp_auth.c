@@ -163,8 +163,7 @@ bool resp_is_delete(struct slice name)
 void resp_audit_deletes(const struct resp_call *call, uint32_t count)
 {
     call->conn->deleted_keys = 0;
-    edge_audit_keys(call->conn, call->resp->token, slice_of(call->resp->ns, call->resp->ns_size),
-                    count);
+    edge_audit_keys(call->conn, call->resp->token, resp_ns(call->resp), count);
 }
 
 bool resp_covers(const struct resp_call *call, struct slice key)
@@ -172,7 +171,7 @@ bool resp_covers(const struct resp_call *call, struct slice key)
     const struct token *token;
 
     return resp_scopes(call->conn, &token) != 0 &&
-           (!token || token_covers(token, slice_of(call->resp->ns, call->resp->ns_size), key));
+           (!token || token_covers(token, resp_ns(call->resp), key));
 }
 
 bool resp_key_prefix(const struct resp_call *call, struct slice *prefix)

@@ -54,7 +54,7 @@ static bool batch_is_short(const struct resp_call *call)
 /* Returns whether the client may run the command on a key. It leaves that key in call->op. */
 static bool batch_may_use(struct resp_call *call, struct slice key)
 {
-    *call->op = (struct op){.kind = OP_GET, .ns = slice_of(call->resp->ns, call->resp->ns_size)};
+    *call->op = (struct op){.kind = OP_GET, .ns = resp_ns(call->resp)};
     return resp_may(call) && resp_key(call, key) && resp_reaches(call);
 }
 
@@ -112,7 +112,7 @@ static bool batch_fill(const struct resp_call *first, uint32_t count)
     struct resp_call next = *first;
     size_t at = 0;
 
-    if (!batch || !resp_group_open(&next, slice_of(next.resp->ns, next.resp->ns_size), count))
+    if (!batch || !resp_group_open(&next, resp_ns(next.resp), count))
         return false;
     resp_args(&next);
     for (; batch->count < count; batch->count++) {
@@ -215,7 +215,7 @@ static bool batch_may_be_local(const struct resp_call *first)
     }
     return !resp->track && first->command->build == resp_set && !first->slot->resp.is_edit &&
            edge_conn_unread(first->conn).size > 0 && config->batches &&
-           config->batches(config->context, slice_of(resp->ns, resp->ns_size));
+           config->batches(config->context, resp_ns(resp));
 }
 
 /* Writes the replies of the commands that the peer has run, and leaves the others in the input.

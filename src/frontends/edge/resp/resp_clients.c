@@ -20,10 +20,7 @@ struct clients_wish {
 
 static const char *clients_address(const struct address *address, char text[ADDRESS_TEXT_MAX])
 {
-    if (address->family == 0)
-        return "?:0";
-    (void)address_format(address, text);
-    return text;
+    return address->family == 0 ? "?:0" : address_format(address, text);
 }
 
 /* Writes the flags of a client, with the letters of Redis. */
@@ -90,17 +87,14 @@ static void clients_put(struct edge_out *out, const struct resp *resp, instant n
     char address[ADDRESS_TEXT_MAX];
 
     clients_put_number(out, "id=", (int64_t)resp->number);
-    EDGE_PUT(out, " addr=");
-    edge_put_text(out, clients_address(&resp->base.remote, address));
-    EDGE_PUT(out, " laddr=");
-    edge_put_text(out, clients_address(&resp->base.local, address));
-    EDGE_PUT(out, " fd=-1 name=");
-    edge_put_text(out, resp->name ? resp->name : "");
+    edge_put_texts(out, " addr=", clients_address(&resp->base.remote, address), NULL);
+    edge_put_texts(out, " laddr=", clients_address(&resp->base.local, address), NULL);
+    edge_put_texts(out, " fd=-1 name=", resp->name ? resp->name : "", NULL);
     clients_put_number(out, " age=", (int64_t)((now - resp->born) / INSTANT_S(1)));
     clients_put_number(out, " idle=", (int64_t)((now - resp->base.since) / INSTANT_S(1)));
     EDGE_PUT(out, " flags=");
     clients_put_flags(out, resp);
-    clients_put_number(out, " db=", edge_database_number(slice_of(resp->ns, resp->ns_size)));
+    clients_put_number(out, " db=", edge_database_number(resp_ns(resp)));
     EDGE_PUT(out, " ns=");
     edge_put(out, resp->ns, resp->ns_size);
     clients_put_number(out, " sub=", resp->listens - resp->patterns);
@@ -108,12 +102,9 @@ static void clients_put(struct edge_out *out, const struct resp *resp, instant n
     clients_put_number(out, " ssub=", resp->shards);
     clients_put_number(out, " multi=", resp->multi == MULTI_NONE ? -1 : (int64_t)resp->queued);
     clients_put_memory(out, resp);
-    EDGE_PUT(out, " cmd=");
-    edge_put_text(out, resp->last ? resp->last->name : "NULL");
-    if (resp->last && resp->subcommand[0]) {
-        EDGE_PUT(out, "|");
-        edge_put_text(out, resp->subcommand);
-    }
+    edge_put_texts(out, " cmd=", resp->last ? resp->last->name : "NULL", NULL);
+    if (resp->last && resp->subcommand[0])
+        edge_put_texts(out, "|", resp->subcommand, NULL);
     clients_put_number(out, " user=default redir=", track.modes ? (int64_t)track.redirect : -1);
     edge_put_text(out, resp->is_resp3 ? " resp=3\n" : " resp=2\n");
 }
@@ -304,11 +295,7 @@ static enum resp_verdict resp_clients_kill(struct resp_call *call)
     }
     if (is_old && count == 0)
         return resp_fault(call, PROBLEM_NOT_FOUND, "No such client");
-    if (is_old)
-        EDGE_PUT(call->out, "+OK\r\n");
-    else
-        resp_put_number(call->out, count);
-    return RESP_DONE;
+    return is_old ? resp_ok(call) : resp_reply_number(call, count);
 }
 
 /* Answers a blocked command at once. Its op only waits for a change, so nothing is taken. */
@@ -355,8 +342,7 @@ static enum resp_verdict resp_clients_unblock(struct resp_call *call)
         other->base.now = other->base.since = call->conn->now;
         clients_unblock(&blocked, is_error);
     }
-    resp_put_number(call->out, run ? 1 : 0);
-    return RESP_DONE;
+    return resp_reply_number(call, run ? 1 : 0);
 }
 
 /* PAUSE milliseconds [WRITE | ALL]. A pause in progress is only ever extended. */
@@ -407,12 +393,9 @@ bool resp_client_name(struct resp_call *call, struct slice name)
 {
     char *copy = NULL;
 
-    for (size_t i = 0; i < name.size; i++) {
-        if (name.data[i] > ' ' && name.data[i] < 0x7f && name.size <= NAME_MAX_SIZE)
-            continue;
+    if (name.size > NAME_MAX_SIZE || !text_is_visible(name))
         return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
                            "Client names cannot contain spaces, newlines or special characters.");
-    }
     if (name.size > 0 && !(copy = calloc(1, name.size + 1)))
         return edge_refuse(call->fault, PROBLEM_OVERLOADED, "no memory");
     if (copy)
@@ -424,8 +407,7 @@ bool resp_client_name(struct resp_call *call, struct slice name)
 
 static enum resp_verdict client_id(struct resp_call *call)
 {
-    resp_put_number(call->out, (int64_t)call->resp->number);
-    return RESP_DONE;
+    return resp_reply_number(call, (int64_t)call->resp->number);
 }
 
 static enum resp_verdict client_get_name(struct resp_call *call)
@@ -439,9 +421,7 @@ static enum resp_verdict client_get_name(struct resp_call *call)
 
 static enum resp_verdict client_set_name(struct resp_call *call)
 {
-    if (!resp_client_name(call, call->args[2]))
-        return RESP_FAULT;
-    return resp_ok(call);
+    return resp_client_name(call, call->args[2]) ? resp_ok(call) : RESP_FAULT;
 }
 
 /* REPLY ON | OFF | SKIP. Only ON has a reply. */
@@ -463,9 +443,8 @@ static enum resp_verdict client_reply(struct resp_call *call)
 
 static enum resp_verdict client_redirect(struct resp_call *call)
 {
-    resp_put_number(call->out,
-                    call->resp->track ? (int64_t)resp_track_state(call->resp).redirect : -1);
-    return RESP_DONE;
+    return resp_reply_number(
+        call, call->resp->track ? (int64_t)resp_track_state(call->resp).redirect : -1);
 }
 
 static enum resp_verdict client_caching(struct resp_call *call)

@@ -219,10 +219,8 @@ static void config_put(struct resp_call *call, const struct space_settings *spac
         count += config_is_asked(call, rows[i][0]);
     resp_put_pairs(call->out, call->resp, count);
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
-        if (config_is_asked(call, rows[i][0])) {
-            resp_put_text(call->out, rows[i][0]);
-            resp_put_text(call->out, rows[i][1]);
-        }
+        if (config_is_asked(call, rows[i][0]))
+            resp_put_field(call->out, rows[i][0], slice_text(rows[i][1]));
 }
 
 RESP_RENDER(resp_config)
@@ -231,11 +229,8 @@ RESP_RENDER(resp_config)
 
     if (result)
         resp_args(call);
-    if (result && resp_is_word(call->args[1], "set")) {
-        if (result->kind == OP_SPACE_PUT)
-            return config_quota_stored(call, result);
-        return resp_ok(call);
-    }
+    if (result && resp_is_word(call->args[1], "set"))
+        return result->kind == OP_SPACE_PUT ? config_quota_stored(call, result) : resp_ok(call);
     if (call->count == 2 && resp_is_word(call->args[1], "resetstat"))
         return resp_stats_reset(call);
     if (!resp_is_word(call->args[1], "get"))

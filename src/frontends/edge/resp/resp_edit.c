@@ -10,7 +10,7 @@ bool resp_is_ordered(const struct resp_call *call)
     const struct edge_config *config = &call->conn->edge->config;
 
     return !call->slot->resp.is_typed && config->ordered &&
-           config->ordered(config->context, slice_of(call->resp->ns, call->resp->ns_size));
+           config->ordered(config->context, resp_ns(call->resp));
 }
 
 /* A plain GET is a read like any other, and commands about several keys are made of parts. */
@@ -50,6 +50,18 @@ bool resp_lacks_key(struct resp_call *call)
     return true;
 }
 
+bool resp_command_ask(struct resp_call *call, bool is_resp3, const struct slice *args,
+                      uint32_t count)
+{
+    struct buffer *text = &call->slot->base.text;
+
+    resp_steps_clear(text);
+    if (!redis_step_put(text, EDIT_CALL, is_resp3, args, count))
+        return false;
+    resp_edit_ask(call, slice_of(text->data, text->size));
+    return true;
+}
+
 /* A value of 8 MiB does not fit in an edit together with its command. SET then uses a plain PUT. */
 static enum resp_verdict edit_too_large(struct resp_call *call)
 {
@@ -62,7 +74,6 @@ static enum resp_verdict edit_too_large(struct resp_call *call)
 
 RESP_BUILD(resp_edit)
 {
-    struct buffer *text = &call->slot->base.text;
     unsigned at = redis_key_at(slice_text(call->command->name));
 
     if (!resp_is_ordered(call))
@@ -75,10 +86,8 @@ RESP_BUILD(resp_edit)
         return RESP_DONE;
     if (resp_lacks_key(call) || !resp_key(call, call->args[at]))
         return RESP_FAULT;
-    resp_steps_clear(text);
-    if (!redis_step_put(text, EDIT_CALL, call->resp->is_resp3, call->args, call->count))
+    if (!resp_command_ask(call, call->resp->is_resp3, call->args, call->count))
         return edit_too_large(call);
-    resp_edit_ask(call, slice_of(text->data, text->size));
     return RESP_OP;
 }
 
@@ -110,16 +119,13 @@ RESP_RENDER(resp_edited)
 RESP_BUILD(resp_mset)
 {
     const struct slice set[] = {slice_text("set"), call->part[0], call->part[1]};
-    struct buffer *text = &call->slot->base.text;
 
     if (!resp_is_ordered(call))
         return resp_put(call);
-    resp_steps_clear(text);
     if (!resp_key(call, call->part[0]))
         return RESP_FAULT;
-    if (!redis_step_put(text, EDIT_CALL, false, set, 3))
+    if (!resp_command_ask(call, false, set, 3))
         return resp_fault(call, PROBLEM_TOO_LARGE, "the value is too large");
-    resp_edit_ask(call, slice_of(text->data, text->size));
     return RESP_OP;
 }
 
@@ -149,6 +155,5 @@ RESP_RENDER(resp_range)
         return resp_other_type(call, result);
     if (!resp_number(call, call->args[2], &from) || !resp_number(call, call->args[3], &to))
         return RESP_FAULT;
-    resp_put_bulk(call->out, redis_substring(text, from, to));
-    return RESP_DONE;
+    return resp_reply_bulk(call, redis_substring(text, from, to));
 }

@@ -120,7 +120,7 @@ static bool flush_advance(struct resp_call *call, struct resp_flush *flush, unsi
 /* Chooses the databases, beginning with the selected one. False: call->fault. */
 static bool flush_open(struct resp_call *call, struct resp_flush *flush)
 {
-    struct slice selected = slice_of(call->resp->ns, call->resp->ns_size);
+    struct slice selected = resp_ns(call->resp);
     bool is_all = strcmp(call->command->name, "flushall") == 0;
 
     flush->is_async = call->count == 2 && resp_is_word(call->args[1], "async");

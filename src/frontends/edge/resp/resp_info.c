@@ -196,6 +196,19 @@ static void info_put_bytes(struct edge_out *out, const char *name, uint64_t byte
     EDGE_PUT(out, "\r\n");
 }
 
+/* Returns how much memory the peer has. */
+static struct edge_memory resp_memory_now(const struct resp_call *call)
+{
+    const struct edge_config *config = &call->conn->edge->config;
+    struct edge_memory memory = {0};
+
+    if (config->memory)
+        memory = config->memory(config->context);
+    if (memory.most < memory.now) /* the kernel counts the peak less exactly */
+        memory.most = memory.now;
+    return memory;
+}
+
 /* `result` lists the namespaces; without it the quota of the selected database is not shown. */
 static void info_memory(struct edge_out *out, const struct resp_call *call,
                         const struct result *result)
@@ -216,8 +229,7 @@ static void info_memory(struct edge_out *out, const struct resp_call *call,
     info_put(out, "number_of_cached_scripts:", scripts);
     if (result && result->status == STATUS_OK) {
         for (uint32_t i = 0; i < result->spaces.count; i++)
-            if (slice_equal(result->spaces.items[i].name,
-                            slice_of(call->resp->ns, call->resp->ns_size)))
+            if (slice_equal(result->spaces.items[i].name, resp_ns(call->resp)))
                 settings = result->spaces.items[i].full;
         info_put(out, "maxmemory:", settings.quota);
         EDGE_PUT(out, "maxmemory_policy:");
@@ -425,18 +437,6 @@ RESP_RENDER(resp_info)
 
 /* --- MEMORY, about the process of the peer that is asked. What a key takes is told in
  * resp_around.c. */
-
-struct edge_memory resp_memory_now(const struct resp_call *call)
-{
-    const struct edge_config *config = &call->conn->edge->config;
-    struct edge_memory memory = {0};
-
-    if (config->memory)
-        memory = config->memory(config->context);
-    if (memory.most < memory.now) /* the kernel counts the peak less exactly */
-        memory.most = memory.now;
-    return memory;
-}
 
 static void memory_stats(struct resp_call *call)
 {

@@ -14,8 +14,7 @@ bool resp_key_name(struct resp_call *call, struct slice key, struct slice *name)
         resp->spelled = malloc(KEY_SIZE_MAX);
     if ((resp->spelled || keyname_is_key(key)) && keyname_of(key, resp->spelled, name))
         return name->data != resp->spelled || call->command->scope == SCOPE_READ ||
-               edge_key_is_writable(call->conn->edge, slice_of(resp->ns, resp->ns_size), *name,
-                                    call->fault);
+               edge_key_is_writable(call->conn->edge, resp_ns(resp), *name, call->fault);
     return edge_refuse(
         call->fault, PROBLEM_BAD_REQUEST,
         "invalid key: the maximum length is 1024 bytes, and the bytes 0x00 and 0x01 count twice");
@@ -156,8 +155,7 @@ RESP_RENDER(resp_length)
         return resp_refused(call, result);
     if (result->status == STATUS_OK && !resp_value_text(result, number, &text))
         return resp_other_type(call, result);
-    resp_put_number(call->out, (int64_t)text.size);
-    return RESP_DONE;
+    return resp_reply_number(call, (int64_t)text.size);
 }
 
 RESP_RENDER(resp_is)
@@ -197,15 +195,12 @@ RESP_RENDER(resp_ttl)
 
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return resp_refused(call, result);
-    if (result->status == STATUS_MISSING || !result->values[0].expires_ms) {
-        resp_put_number(call->out, result->status == STATUS_MISSING ? -2 : -1);
-        return RESP_DONE;
-    }
+    if (result->status == STATUS_MISSING || !result->values[0].expires_ms)
+        return resp_reply_number(call, result->status == STATUS_MISSING ? -2 : -1);
     if (is_left && !resp_knows_time(call))
         return RESP_FAULT;
     left = result->values[0].expires_ms > wall_ms ? result->values[0].expires_ms - wall_ms : 0;
-    resp_put_number(call->out, (int64_t)(is_seconds ? (left + 500) / 1000 : left));
-    return RESP_DONE;
+    return resp_reply_number(call, (int64_t)(is_seconds ? (left + 500) / 1000 : left));
 }
 
 /* --- writing */

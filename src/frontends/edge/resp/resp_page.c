@@ -23,6 +23,12 @@ RESP_BUILD(resp_page)
 typedef bool page_element(struct edge_out *out, const struct result_element *elements,
                           uint32_t left);
 
+/* Returns whether a page of a collection shows that the collection is empty. */
+static bool resp_is_hollow(const struct result *page)
+{
+    return (page->types & RESP_COLLECTIONS) && page->element_count == 0 && !page->has_more_elements;
+}
+
 /* Takes in one page. DONE: it was the last. */
 static enum resp_verdict page_take(struct resp_call *call, const struct result *result,
                                    enum value_type type, page_element *put)
@@ -149,10 +155,8 @@ RESP_RENDER(resp_fields)
 
     if (verdict != RESP_DONE)
         return verdict;
-    if (letter == 'l') {
-        resp_put_number(call->out, work->number);
-        return RESP_DONE;
-    }
+    if (letter == 'l')
+        return resp_reply_number(call, work->number);
     if (letter == 'g')
         resp_put_pairs(call->out, call->resp, (size_t)work->number);
     else
@@ -170,11 +174,6 @@ RESP_RENDER(resp_fields)
  *    EXISTS s   GET s: a set  -->  what is in it?  --nothing-->  there is no such key
  *    SET s v    PUT s: a set is there  -->  what is in it?  --nothing-->  DELETE s  -->  PUT s
  */
-
-bool resp_is_hollow(const struct result *page)
-{
-    return (page->types & RESP_COLLECTIONS) && page->element_count == 0 && !page->has_more_elements;
-}
 
 /* Tells whether a result is about the head of a collection whose elements matter to the command. */
 static bool hollow_is_met(const struct resp_call *call, const struct result *result)

@@ -243,8 +243,7 @@ static bool program_is_possible(struct resp_call *first)
     const struct resp *resp = first->resp;
 
     /* The sequencer does not report which keys a script has read, or refuse commands by name. */
-    return edge->config.together &&
-           edge->config.together(edge->config.context, slice_of(resp->ns, resp->ns_size)) &&
+    return edge->config.together && edge->config.together(edge->config.context, resp_ns(resp)) &&
            !resp->track && edge->wall_status == STATUS_OK && !resp_peer(edge)->was_isolated &&
            !resp_is_full(resp) && resp_may_also(first, SCOPE_READ);
 }

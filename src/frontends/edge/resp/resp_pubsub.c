@@ -56,8 +56,7 @@ RESP_RENDER(resp_published)
                           "a message must reach a majority of the peers");
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    resp_put_number(call->out, result->publish.receivers);
-    return RESP_DONE;
+    return resp_reply_number(call, result->publish.receivers);
 }
 
 /* --- listening */
@@ -82,6 +81,57 @@ static bool pubsub_names(struct resp_call *call, uint32_t from, struct slice *na
     for (uint32_t i = 0; i < from; i++)
         skipped += sizeof(uint32_t) + call->args[i].size;
     *names = slice_of(echo->data + skipped, echo->size - skipped);
+    return true;
+}
+
+/* Tells whether a name, or a name that fits a pattern, may begin like that. */
+static bool notify_begins(struct slice name, bool is_pattern, const char *with)
+{
+    size_t i = 0;
+
+    while (i < name.size && with[i] && name.data[i] == (uint8_t)with[i])
+        i++;
+    return !with[i] || (is_pattern && i < name.size && memchr("*?[\\", name.data[i], 4) != NULL);
+}
+
+/* Returns the number between '@' and "_". Empty: the name does not spell out one database. */
+static struct slice notify_database(struct slice name)
+{
+    const uint8_t *from = memchr(name.data, '@', name.size);
+    size_t size = 0, left = from ? name.size - (size_t)(++from - name.data) : 0;
+
+    while (size < left && from[size] >= '0' && from[size] <= '9')
+        size++;
+    return size < left && from[size] == '_' && size <= 9 ? slice_of(from, size) : SLICE_NONE;
+}
+
+/* Adds to a SUBSCRIBE the databases whose keyspace events a name may cover. False: call->fault. */
+static bool resp_notify_ask(struct resp_call *call, struct slice name, bool is_pattern)
+{
+    struct buffer *list = &call->slot->base.text;
+    struct slice databases;
+
+    if (!notify_begins(name, is_pattern, "__keyspace@") &&
+        !notify_begins(name, is_pattern, "__keyevent@"))
+        return true;
+    if (*resp_peer(call->conn->edge)->notify & NOTIFY_UNSUPPORTED && /* from resp.notify */
+        (glob_matches(slice_text("__keyevent@*__:new"), name) ||
+         glob_matches(slice_text("__keyevent@*__:keymiss"), name)))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "the events new and keymiss are not supported");
+    databases = notify_database(name);
+    if (databases.size == 0 && !is_pattern)
+        return true;
+    if (databases.size == 0)
+        databases = slice_text("0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15");
+    list->size = call->op->subscribe.databases.size;
+    list->max = VALUE_SIZE_MAX;
+    if ((list->size > 0 && !buffer_append(list, " ", 1)) ||
+        !buffer_append(list, databases.data, databases.size))
+        return edge_refuse(call->fault, PROBLEM_OVERLOADED, "out of memory");
+    call->op->subscribe.notify_mask = *resp_peer(call->conn->edge)->notify;
+    call->op->ns = slice_text(call->conn->edge->config.resp_ns);
+    call->op->subscribe.databases = slice_of(list->data, list->size);
     return true;
 }
 
@@ -270,10 +320,8 @@ RESP_RENDER(resp_pubsub)
         return resp_refused(call, result);
     resp_args(call);
     word = pubsub_word(call);
-    if (word->kind == LISTEN_PATTERN) {
-        resp_put_number(call->out, result->channels.count);
-        return RESP_DONE;
-    }
+    if (word->kind == LISTEN_PATTERN)
+        return resp_reply_number(call, result->channels.count);
     resp_put_count(call->out, result->channels.count * (word->is_counted ? 2u : 1u));
     for (uint32_t i = 0; i < result->channels.count; i++) {
         resp_put_bulk(call->out, result->channels.items[i].name);
@@ -367,53 +415,3 @@ const char *resp_notify_text(unsigned notify, char into[NOTIFY_TEXT])
 }
 
 /* --- which keys */
-
-/* Tells whether a name, or a name that fits a pattern, may begin like that. */
-static bool notify_begins(struct slice name, bool is_pattern, const char *with)
-{
-    size_t i = 0;
-
-    while (i < name.size && with[i] && name.data[i] == (uint8_t)with[i])
-        i++;
-    return !with[i] || (is_pattern && i < name.size && memchr("*?[\\", name.data[i], 4) != NULL);
-}
-
-/* Returns the number between '@' and "_". Empty: the name does not spell out one database. */
-static struct slice notify_database(struct slice name)
-{
-    const uint8_t *from = memchr(name.data, '@', name.size);
-    size_t size = 0, left = from ? name.size - (size_t)(++from - name.data) : 0;
-
-    while (size < left && from[size] >= '0' && from[size] <= '9')
-        size++;
-    return size < left && from[size] == '_' && size <= 9 ? slice_of(from, size) : SLICE_NONE;
-}
-
-bool resp_notify_ask(struct resp_call *call, struct slice name, bool is_pattern)
-{
-    struct buffer *list = &call->slot->base.text;
-    struct slice databases;
-
-    if (!notify_begins(name, is_pattern, "__keyspace@") &&
-        !notify_begins(name, is_pattern, "__keyevent@"))
-        return true;
-    if (*resp_peer(call->conn->edge)->notify & NOTIFY_UNSUPPORTED && /* from resp.notify */
-        (glob_matches(slice_text("__keyevent@*__:new"), name) ||
-         glob_matches(slice_text("__keyevent@*__:keymiss"), name)))
-        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
-                           "the events new and keymiss are not supported");
-    databases = notify_database(name);
-    if (databases.size == 0 && !is_pattern)
-        return true;
-    if (databases.size == 0)
-        databases = slice_text("0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15");
-    list->size = call->op->subscribe.databases.size;
-    list->max = VALUE_SIZE_MAX;
-    if ((list->size > 0 && !buffer_append(list, " ", 1)) ||
-        !buffer_append(list, databases.data, databases.size))
-        return edge_refuse(call->fault, PROBLEM_OVERLOADED, "out of memory");
-    call->op->subscribe.notify_mask = *resp_peer(call->conn->edge)->notify;
-    call->op->ns = slice_text(call->conn->edge->config.resp_ns);
-    call->op->subscribe.databases = slice_of(list->data, list->size);
-    return true;
-}

@@ -121,7 +121,7 @@ static struct queue_key *queue_new(struct resp_queue *queue, struct slice ns, st
 /* The place of a key, a new one if need be. NULL: call->fault. */
 static struct queue_key *queue_key(struct resp_call *call, struct slice name)
 {
-    struct slice ns = slice_of(call->resp->ns, call->resp->ns_size);
+    struct slice ns = resp_ns(call->resp);
     struct resp_queue *queue = queue_open(call);
     uint16_t *chain =
         queue ? &queue->chains[hash_xxh64(0, name.data, name.size) % QUEUE_CHAINS] : NULL;
@@ -320,7 +320,7 @@ bool resp_queue_watches_elsewhere(const struct resp *resp)
 {
     for (uint32_t i = 0; resp->queue && i < resp->queue->count; i++)
         if (resp->queue->keys[i].is_watched &&
-            !slice_equal(queue_ns(&resp->queue->keys[i]), slice_of(resp->ns, resp->ns_size)))
+            !slice_equal(queue_ns(&resp->queue->keys[i]), resp_ns(resp)))
             return true;
     return false;
 }

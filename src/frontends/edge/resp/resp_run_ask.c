@@ -46,10 +46,8 @@ bool resp_run_put_question(const struct resp_run *run, const struct run_key *key
 static bool run_put_part(const struct resp_call *call, struct slice name, struct slice steps,
                          struct buffer *text)
 {
-    struct txn_part part = {.ns = slice_of(call->resp->ns, call->resp->ns_size),
-                            .key = name,
-                            .type = UPDATE_EDIT,
-                            .then = steps};
+    struct txn_part part = {
+        .ns = resp_ns(call->resp), .key = name, .type = UPDATE_EDIT, .then = steps};
 
     return txn_part_append(text, &part);
 }

@@ -22,6 +22,71 @@ static struct slice scan_prefix(struct slice pattern)
 
 /* --- SCAN cursor [MATCH pattern] [COUNT count] [TYPE type], KEYS pattern */
 
+/* --- which of Redis' types keys have, for SCAN with TYPE. The index of keys knows that
+ * one is a list or a stream or such, but not which. Their owners are asked for all of a page in one
+ * transaction, which only reads. */
+
+bool resp_kind_is_vague(struct slice type, const struct result_item *item)
+{
+    static const char *const types[] = {"list", "set", "hash", "zset", "stream"};
+    bool is_one = false;
+
+    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
+        is_one |= resp_is_word(type, types[i]);
+    return is_one && item->value.type == TYPE_REDIS;
+}
+
+/* Appends a question to the slot's text, after resp.size. False: out of memory. */
+static bool kind_add(struct resp_call *call, struct slice name)
+{
+    uint8_t key[KEY_SIZE_MAX];
+    const struct slice args[] = {slice_text("type"), keyname_key(name, key)};
+    struct txn_part part = {.ns = resp_ns(call->resp), .key = name, .type = UPDATE_EDIT};
+    struct buffer steps;
+    bool is_good;
+
+    buffer_init(&steps, 2 * KEY_SIZE_MAX);
+    is_good = redis_step_put(&steps, EDIT_CALL, false, args, 2);
+    part.then = slice_of(steps.data, steps.size);
+    is_good = is_good && txn_part_append(&call->slot->base.text, &part);
+    buffer_close(&steps);
+    return is_good;
+}
+
+static struct slice kind_questions(const struct resp_call *call)
+{
+    const struct buffer *text = &call->slot->base.text;
+    size_t size = call->slot->resp.size;
+
+    return slice_of(text->data + size, text->size - size);
+}
+
+/* Writes the keys that have the type, and counts them in resp.last. False: the reply is invalid. */
+static bool kind_hear(const struct resp_call *call, const struct result *result, struct slice type,
+                      struct edge_out *out)
+{
+    struct reader in = reader_over(kind_questions(call));
+    struct txn_reply told;
+    struct txn_part part;
+
+    if (result->value_count == 0 || !txn_reply_open(result->values[0].body, &told))
+        return false;
+    while (txn_part_take(&in, &part)) {
+        struct reader answers = reader_over(txn_answer_take(&told));
+        struct slice reply = edit_take_answer(&answers).text; /* +list CR LF */
+        uint8_t room[KEY_SIZE_MAX];
+
+        if (reply.size != type.size + 3 ||
+            strncasecmp((const char *)reply.data + 1, (const char *)type.data, type.size) != 0)
+            continue;
+        resp_put_bulk(out, keyname_key(part.key, room));
+        call->slot->resp.last++;
+    }
+    return true;
+}
+
+/* --- SCAN and KEYS */
+
 /* Which keys are wanted, and how many are looked at for an answer. */
 struct scan_wish {
     struct slice match, type; /* empty: any */
@@ -130,7 +195,10 @@ RESP_BUILD(resp_scan)
         return scan_read(call, &wish) ? scan_build_page(call, &wish) : RESP_FAULT;
     if (resp_shared_store_cursor(call, (uint64_t)work->number))
         return RESP_OP;
-    return call->slot->base.text.size > work->size ? resp_kind_ask(call) : RESP_DONE;
+    if (call->slot->base.text.size <= work->size)
+        return RESP_DONE;
+    resp_txn_ask(call, kind_questions(call));
+    return RESP_OP;
 }
 
 /* Takes in a page: the keys that are wanted, then questions about those that may be. */
@@ -157,7 +225,7 @@ static bool scan_take(struct resp_call *call, const struct scan_wish *wish,
     for (uint32_t i = 0; i < result->list.item_count && is_good; i++)
         if (resp_kind_is_vague(wish->type, &result->list.items[i]) &&
             scan_fits(&pattern, result->list.items[i].key))
-            is_good = resp_kind_add(call, result->list.items[i].key);
+            is_good = kind_add(call, result->list.items[i].key);
     if (is_good && result->list.is_truncated && result->list.item_count > 0) {
         struct slice last = result->list.items[result->list.item_count - 1].key;
 
@@ -187,7 +255,7 @@ RESP_RENDER(resp_scanned)
         return RESP_OP;
     buffer_init(&more, EDGE_REPLY_MAX);
     edge_out_begin(&out, &more, 256);
-    is_good = work->step == 0 || !result || resp_kind_hear(call, result, wish.type, &out);
+    is_good = work->step == 0 || !result || kind_hear(call, result, wish.type, &out);
     if (edge_out_end(&out, 0) && is_good) {
         resp_put_count(call->out, 2);
         resp_put_text(call->out, edge_text_number(number, (uint64_t)work->number));
@@ -442,74 +510,5 @@ RESP_RENDER(resp_size)
     call->slot->base.text.size = 0;
     if (result->list.is_truncated && result->list.item_count > 0)
         return scan_onward(call, result);
-    resp_put_number(call->out, call->slot->resp.number);
-    return RESP_DONE;
-}
-
-/* --- which of Redis' types keys have, for SCAN with TYPE. The index of keys knows that
- * one is a list or a stream or such, but not which. Their owners are asked for all of a page in one
- * transaction, which only reads. */
-
-bool resp_kind_is_vague(struct slice type, const struct result_item *item)
-{
-    static const char *const types[] = {"list", "set", "hash", "zset", "stream"};
-    bool is_one = false;
-
-    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
-        is_one |= resp_is_word(type, types[i]);
-    return is_one && item->value.type == TYPE_REDIS;
-}
-
-bool resp_kind_add(struct resp_call *call, struct slice name)
-{
-    uint8_t key[KEY_SIZE_MAX];
-    const struct slice args[] = {slice_text("type"), keyname_key(name, key)};
-    struct txn_part part = {
-        .ns = slice_of(call->resp->ns, call->resp->ns_size), .key = name, .type = UPDATE_EDIT};
-    struct buffer steps;
-    bool is_good;
-
-    buffer_init(&steps, 2 * KEY_SIZE_MAX);
-    is_good = redis_step_put(&steps, EDIT_CALL, false, args, 2);
-    part.then = slice_of(steps.data, steps.size);
-    is_good = is_good && txn_part_append(&call->slot->base.text, &part);
-    buffer_close(&steps);
-    return is_good;
-}
-
-static struct slice kind_questions(const struct resp_call *call)
-{
-    const struct buffer *text = &call->slot->base.text;
-    size_t size = call->slot->resp.size;
-
-    return slice_of(text->data + size, text->size - size);
-}
-
-enum resp_verdict resp_kind_ask(struct resp_call *call)
-{
-    resp_txn_ask(call, kind_questions(call));
-    return RESP_OP;
-}
-
-bool resp_kind_hear(const struct resp_call *call, const struct result *result, struct slice type,
-                    struct edge_out *out)
-{
-    struct reader in = reader_over(kind_questions(call));
-    struct txn_reply told;
-    struct txn_part part;
-
-    if (result->value_count == 0 || !txn_reply_open(result->values[0].body, &told))
-        return false;
-    while (txn_part_take(&in, &part)) {
-        struct reader answers = reader_over(txn_answer_take(&told));
-        struct slice reply = edit_take_answer(&answers).text; /* +list CR LF */
-        uint8_t room[KEY_SIZE_MAX];
-
-        if (reply.size != type.size + 3 ||
-            strncasecmp((const char *)reply.data + 1, (const char *)type.data, type.size) != 0)
-            continue;
-        resp_put_bulk(out, keyname_key(part.key, room));
-        call->slot->resp.last++;
-    }
-    return true;
+    return resp_reply_number(call, call->slot->resp.number);
 }

@@ -221,20 +221,10 @@ bool resp_script_input(struct resp_call *call, struct script_input *input)
     return true;
 }
 
-/* One step: the text, its key, and the arguments. */
-static bool script_put(struct resp_call *call, const struct script_input *input,
-                       struct buffer *text)
-{
-    struct slice *args =
-        resp_peer(call->conn->edge)->args; /* the text takes the place of the number */
-
-    args[2] = input->text;
-    return redis_step_put(text, EDIT_SCRIPT, call->resp->is_resp3, args + 2, call->count - 2);
-}
-
 RESP_BUILD(resp_eval)
 {
     struct buffer *text = &call->slot->base.text;
+    struct slice *args = resp_peer(call->conn->edge)->args;
     struct script_input input = {.is_resp3 = call->resp->is_resp3};
 
     if (call->slot->resp.is_run)
@@ -258,7 +248,8 @@ RESP_BUILD(resp_eval)
         return RESP_FAULT;
     resp_track_key(call, call->op->key);
     resp_steps_clear(text);
-    if (!script_put(call, &input, text))
+    args[2] = input.text; /* the step has the text in place of the number of keys */
+    if (!redis_step_put(text, EDIT_SCRIPT, call->resp->is_resp3, args + 2, call->count - 2))
         return resp_fault(call, PROBLEM_TOO_LARGE, "the command exceeds the maximum size of 8 MiB");
     resp_edit_ask(call, slice_of(text->data, text->size));
     return RESP_OP;

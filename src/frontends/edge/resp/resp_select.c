@@ -42,7 +42,7 @@ RESP_BUILD(resp_select_build)
     int64_t number;
 
     if (call->slot->resp.step > 0)
-        return resp_track_ask(call, slice_of(call->resp->ns, call->resp->ns_size), true);
+        return resp_track_ask(call, resp_ns(call->resp), true);
     if (!select_is_new(call, name, &number))
         return RESP_DONE;
     if (number < 0 || number > RESP_DATABASE_LAST)
@@ -84,9 +84,7 @@ RESP_RENDER(resp_select)
     memcpy(call->resp->ns, ns.data, ns.size);
     call->resp->ns_size = (uint8_t)ns.size;
     call->resp->is_database_uncreated = !result && select_is_new(call, ns, &number);
-    if (call->resp->track)
-        return RESP_OP; /* of the keys there */
-    return resp_ok(call);
+    return call->resp->track ? RESP_OP : resp_ok(call); /* the op tracks the keys there */
 }
 
 enum resp_verdict resp_select_in_script(struct resp_call *call)
@@ -94,7 +92,7 @@ enum resp_verdict resp_select_in_script(struct resp_call *call)
     char text[NS_SIZE_MAX + 1];
     int64_t number;
 
-    if (slice_equal(select_name(call, text), slice_of(call->resp->ns, call->resp->ns_size)))
+    if (slice_equal(select_name(call, text), resp_ns(call->resp)))
         return resp_ok(call);
     return resp_fault(call, PROBLEM_BAD_REQUEST,
                       resp_integer(call->args[1], &number) &&
@@ -107,7 +105,7 @@ bool resp_is_early(struct resp_call *call)
 {
     const struct edge_config *config = &call->conn->edge->config;
     const struct resp_command *command = call->command;
-    struct slice ns = slice_of(call->resp->ns, call->resp->ns_size);
+    struct slice ns = resp_ns(call->resp);
     bool is_about_keys = command->scope != SCOPE_NONE && strcmp(command->group, "pubsub") != 0 &&
                          strcmp(command->name, "info") != 0 && strcmp(command->name, "config") != 0;
 

@@ -7,14 +7,10 @@ static enum resp_verdict self_help(struct resp_call *call, const char *name)
     const struct resp_command *command = call->command;
 
     resp_put_count(call->out, command->difference[0] ? 2 : 1);
-    EDGE_PUT(call->out, "+");
-    edge_put_text(call->out, name);
-    EDGE_PUT(call->out, " <subcommand> [<arg> ...]: ");
-    edge_put_text(call->out, command->summary);
+    edge_put_texts(call->out, "+", name, " <subcommand> [<arg> ...]: ", command->summary, "\r\n",
+                   NULL);
     if (command->difference[0])
-        EDGE_PUT(call->out, "\r\n+Note: ");
-    edge_put_text(call->out, command->difference);
-    EDGE_PUT(call->out, "\r\n");
+        edge_put_texts(call->out, "+Note: ", command->difference, "\r\n", NULL);
     return RESP_DONE;
 }
 
@@ -72,8 +68,7 @@ RESP_RENDER(resp_ping)
 RESP_RENDER(resp_echo)
 {
     (void)result;
-    resp_put_bulk(call->out, call->args[1]);
-    return RESP_DONE;
+    return resp_reply_bulk(call, call->args[1]);
 }
 
 RESP_RENDER(resp_quit)

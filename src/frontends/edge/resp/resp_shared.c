@@ -358,7 +358,7 @@ uint64_t resp_shared_cursor(struct resp_call *call, struct slice key)
     struct writer out = writer_over(name, sizeof name);
     uint64_t number;
 
-    write_slice(&out, slice_of(call->resp->ns, call->resp->ns_size));
+    write_slice(&out, resp_ns(call->resp));
     write_u8(&out, 0);
     write_slice(&out, key);
     hash_sha1(writer_done(&out), sha);

@@ -110,15 +110,12 @@ RESP_RENDER(resp_slowlog)
     (void)result;
     if (resp_is_word(call->args[1], "get") && call->count <= 3)
         return slow_get(call);
-    if (resp_is_word(call->args[1], "len") && call->count == 2) {
-        resp_put_number(call->out, (int64_t)slow_left(call->conn->edge));
-    } else if (resp_is_word(call->args[1], "reset") && call->count == 2) {
-        resp_slow_close(call->conn->edge);
-        EDGE_PUT(call->out, "+OK\r\n");
-    } else {
+    if (resp_is_word(call->args[1], "len") && call->count == 2)
+        return resp_reply_number(call, (int64_t)slow_left(call->conn->edge));
+    if (!resp_is_word(call->args[1], "reset") || call->count != 2)
         return resp_no_word(call);
-    }
-    return RESP_DONE;
+    resp_slow_close(call->conn->edge);
+    return resp_ok(call);
 }
 
 /* --- LATENCY. As in Redis by default, there are histograms but no events */

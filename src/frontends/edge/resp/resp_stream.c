@@ -30,11 +30,7 @@ static uint32_t stream_option(const struct resp_call *call, uint32_t at, struct 
         return 2;
     }
     if (resp_is_word(word, "block") && left > 0) {
-        struct edge_fault unused;
-        struct resp_call quiet = *call;
-
-        quiet.fault = &unused;
-        ask->waits = resp_number(&quiet, call->args[at + 1], &ask->wait_ms) && ask->wait_ms >= 0;
+        ask->waits = resp_integer(call->args[at + 1], &ask->wait_ms) && ask->wait_ms >= 0;
         return ask->waits ? 2 : 0;
     }
     if (!resp_is_word(word, "group") || left < 2 || !ask->in_group)
@@ -130,20 +126,6 @@ static enum resp_verdict stream_learn(struct resp_call *call, const struct strea
 
 /* --- one stream */
 
-static enum resp_verdict stream_ask_owner(struct resp_call *call, const struct slice *args,
-                                          uint32_t count)
-{
-    struct buffer *text = &call->slot->base.text;
-
-    if (!resp_key(call, args[1]))
-        return RESP_FAULT;
-    resp_steps_clear(text);
-    if (!redis_step_put(text, EDIT_CALL, call->resp->is_resp3, args, count))
-        return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    resp_edit_ask(call, slice_of(text->data, text->size));
-    return RESP_OP;
-}
-
 static enum resp_verdict stream_ask_one(struct resp_call *call, const struct stream_ask *ask)
 {
     struct slice args[WORDS_MAX];
@@ -162,7 +144,11 @@ static enum resp_verdict stream_ask_one(struct resp_call *call, const struct str
     if (ask->is_done)
         args[count++] = slice_text("noack");
     args[count++] = call->args[ask->first + 1];
-    return stream_ask_owner(call, args, count);
+    if (!resp_key(call, args[1]))
+        return RESP_FAULT;
+    if (!resp_command_ask(call, call->resp->is_resp3, args, count))
+        return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+    return RESP_OP;
 }
 
 RESP_BUILD(resp_xread)
@@ -181,8 +167,7 @@ RESP_BUILD(resp_xread)
         if (!run || !resp_wait_read(call, run))
             return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     }
-    buffer_clear(&call->slot->base.text, EDGE_KEEP_MAX);
-    call->slot->base.text.max = VALUE_SIZE_MAX;
+    resp_steps_clear(&call->slot->base.text);
     if (run->asked == RUN_WAIT)
         return resp_wait_ask(call, run);
     if (stream_ask_one(call, &ask) != RESP_OP)

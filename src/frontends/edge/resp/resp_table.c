@@ -60,9 +60,8 @@ void resp_counts_put(struct edge_out *out, const struct edge *edge)
     EDGE_PUT(out, "# HELP gossamer_resp_commands_total Commands of Redis clients.\n"
                   "# TYPE gossamer_resp_commands_total counter\n");
     for (size_t i = 0; i < RESP_COMMAND_COUNT; i++) {
-        EDGE_PUT(out, "gossamer_resp_commands_total{command=\"");
-        edge_put_text(out, RESP_COMMANDS[i].name);
-        EDGE_PUT(out, "\"} ");
+        edge_put_texts(out, "gossamer_resp_commands_total{command=\"", RESP_COMMANDS[i].name,
+                       "\"} ", NULL);
         edge_put_number(out, resp_peer(edge)->resp_counts[i]);
         EDGE_PUT(out, "\n");
     }

@@ -529,7 +529,7 @@ enum resp_verdict resp_track_ask(struct resp_call *call, struct slice ns, bool i
 enum resp_verdict resp_track(struct resp_call *call)
 {
     bool is_on = call->count > 2 && resp_is_word(call->args[2], "on");
-    struct slice ns = slice_of(call->resp->ns, call->resp->ns_size);
+    struct slice ns = resp_ns(call->resp);
     bool was_on = call->resp->track;
 
     if (!is_on && !(call->count > 2 && resp_is_word(call->args[2], "off")))

@@ -41,11 +41,20 @@ RESP_RENDER(resp_sum)
         return resp_fault(call, PROBLEM_COUNTER_OVERFLOW, "increment or decrement would overflow");
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    resp_put_number(call->out, result->number);
-    return RESP_DONE;
+    return resp_reply_number(call, result->number);
 }
 
 /* --- estimates */
+
+/* Checks a member or a field. False: call->fault. */
+static bool resp_name(struct resp_call *call, struct slice name)
+{
+    if (name.size >= 1 && name.size <= KEY_SIZE_MAX && edge_is_utf8(name))
+        return true;
+    return edge_refuse(
+        call->fault, PROBLEM_BAD_REQUEST,
+        "invalid member or field: it must be 1 to 1024 bytes of UTF-8 without control characters");
+}
 
 RESP_BUILD(resp_hll_add)
 {
@@ -75,8 +84,7 @@ RESP_RENDER(resp_hll_added)
 {
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    resp_put_number(call->out, !result->is_unchanged);
-    return RESP_DONE;
+    return resp_reply_number(call, !result->is_unchanged);
 }
 
 RESP_RENDER(resp_estimate)
@@ -85,8 +93,7 @@ RESP_RENDER(resp_estimate)
         return resp_refused(call, result);
     if (result->status == STATUS_OK && result->types != 1u << TYPE_HLL)
         return resp_other_type(call, result);
-    resp_put_number(call->out, result->status == STATUS_OK ? result->number : 0);
-    return RESP_DONE;
+    return resp_reply_number(call, result->status == STATUS_OK ? result->number : 0);
 }
 
 /* --- sets */
@@ -100,15 +107,6 @@ bool resp_text(struct resp_call *call, struct slice bytes, struct slice *copy)
     ensure(bytes.size <= text->capacity - text->size);
     *copy = slice_of(text->data + text->size, bytes.size);
     return buffer_append(text, bytes.data, bytes.size);
-}
-
-bool resp_name(struct resp_call *call, struct slice name)
-{
-    if (name.size >= 1 && name.size <= KEY_SIZE_MAX && edge_is_utf8(name))
-        return true;
-    return edge_refuse(
-        call->fault, PROBLEM_BAD_REQUEST,
-        "invalid member or field: it must be 1 to 1024 bytes of UTF-8 without control characters");
 }
 
 /* resp_element makes the row of an element that of call->op: a member, or what a field holds. */
@@ -177,8 +175,7 @@ RESP_RENDER(resp_member)
         return RESP_OP;
     if (!is_member && result->status == STATUS_OK && result->types != 1u << TYPE_SET)
         return resp_other_type(call, result);
-    resp_put_number(call->out, is_member);
-    return RESP_DONE;
+    return resp_reply_number(call, is_member);
 }
 
 /* --- fields of hashes. A hash is a map: HSET writes a register, and HINCRBY a counter. If a field
@@ -351,8 +348,7 @@ RESP_RENDER(resp_field_made)
         return RESP_OP;
     if (result->status != STATUS_OK && result->field.size == 0)
         return resp_refused(call, result);
-    resp_put_number(call->out, call->slot->resp.step > 0);
-    return RESP_DONE;
+    return resp_reply_number(call, call->slot->resp.step > 0);
 }
 
 /* Counting beside a text would not show, so that is looked for first. */

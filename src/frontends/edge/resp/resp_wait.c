@@ -261,8 +261,7 @@ enum resp_verdict resp_wait_rest(struct resp_call *call, const struct resp_run *
 static bool take_group(struct resp_call *call, const struct resp_run *run)
 {
     const struct slice pop[] = {slice_text(call->command->name + 1), call->args[1 + run->asked]};
-    bool is_good =
-        resp_group_open(call, slice_of(call->resp->ns, call->resp->ns_size), run->asked + 1);
+    bool is_good = resp_group_open(call, resp_ns(call->resp), run->asked + 1);
 
     for (uint32_t i = 0; is_good && i < run->asked; i++)
         is_good = resp_group_require_absent(call, call->args[1 + i]);

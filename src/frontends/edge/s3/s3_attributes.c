@@ -260,8 +260,7 @@ void s3_attributes_render(const struct s3_request *request, struct edge_out *out
     for (text = s3_attribute(attributes, FILE_TAGS); text.size > 0; count++)
         (void)s3_split(&text, '&');
     if (count > 0)
-        edge_put_value_field(out,
-                             "x-amz-tagging-count: ", slice_text(edge_text_number(name, count)));
+        edge_put_number_header(out, "x-amz-tagging-count: ", count);
     if (s3_find(&request->headers, "x-amz-checksum-mode"))
         attributes_put_checksum(download, out);
     while (edge_meta_next(&attributes, &tag, &text))

@@ -49,7 +49,7 @@ static bool auth_verify(struct s3_request *request, struct s3_key *key)
 
 static bool auth_decode(struct slice stored, struct s3_key *key)
 {
-    json_t *json = json_loadb((const char *)stored.data, stored.size, 0, NULL);
+    json_auto_t *json = json_loadb((const char *)stored.data, stored.size, 0, NULL);
     const char *secret = "", *bucket = "";
     int is_read_only = 0;
     bool is_valid = json_unpack(json, "{s:s, s?s, s?b}", "secret_access_key", &secret, "bucket",
@@ -58,7 +58,6 @@ static bool auth_decode(struct slice stored, struct s3_key *key)
     (void)snprintf(key->secret, sizeof key->secret, "%s", secret);
     (void)snprintf(key->bucket, sizeof key->bucket, "%s", bucket);
     key->is_read_only = is_read_only;
-    json_decref(json);
     return is_valid;
 }
 

@@ -63,11 +63,8 @@ static bool bucket_is_name(struct slice name)
 
 static bool bucket_created(struct s3_request *request)
 {
-    if (s3_succeeded(request, &request->single)) {
-        s3_put(&request->extra, "Location: /");
-        s3_add(&request->extra, request->bucket);
-        s3_put(&request->extra, "\r\n");
-    }
+    if (s3_succeeded(request, &request->single))
+        s3_put_header(request, "Location: /", request->bucket);
     return false;
 }
 

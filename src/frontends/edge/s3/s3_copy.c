@@ -33,8 +33,8 @@ static bool copy_done(struct s3_request *request)
     if (!s3_succeeded(request, &request->write.base))
         return false;
     if (request->source_versioned_ms != 0)
-        s3_version_header(request, "x-amz-copy-source-version-id",
-                          &request->download.read.info.version, false);
+        s3_version_header(
+            request, "x-amz-copy-source-version-id: ", &request->download.read.info.version, false);
     s3_xml_begin(out, is_part ? "CopyPartResult" : "CopyObjectResult");
     s3_xml_time(out, "LastModified", request->write.info.modified_ms);
     s3_xml_etag(out, &request->write.info);

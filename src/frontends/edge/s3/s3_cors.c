@@ -32,13 +32,10 @@ static struct slice cors_find(const json_t *rule, const char *name, struct slice
     return SLICE_NONE;
 }
 
-static void cors_put(struct buffer *out, const char *header, struct slice value)
+static void cors_put(struct s3_request *request, const char *header, struct slice value)
 {
-    if (value.size == 0 || !field_is_value(value))
-        return;
-    s3_put(out, header);
-    s3_add(out, value);
-    s3_put(out, "\r\n");
+    if (value.size > 0 && field_is_value(value))
+        s3_put_header(request, header, value);
 }
 
 /* Writes a header that lists the elements `name` of a rule. */
@@ -52,7 +49,7 @@ static void cors_put_list(struct s3_request *request, const char *header, const 
         s3_put(list, i > 0 ? ", " : "");
         s3_add(list, s3_trim(s3_xml_text(json_array_get(items, i))));
     }
-    cors_put(&request->extra, header, s3_slice(list));
+    cors_put(request, header, s3_slice(list));
     list->size = 0;
 }
 
@@ -78,9 +75,9 @@ static bool cors_apply(struct s3_request *request, const json_t *rule)
     for (struct slice rest = asked; rest.size > 0;)
         if (cors_find(rule, "AllowedHeader", s3_trim(s3_split(&rest, ','))).size == 0)
             return false;
-    cors_put(&request->extra, "Access-Control-Allow-Origin: ", is_any ? allowed : origin);
+    cors_put(request, "Access-Control-Allow-Origin: ", is_any ? allowed : origin);
     s3_put(&request->extra, is_any ? "" : "Access-Control-Allow-Credentials: true\r\n");
-    cors_put(&request->extra, "Access-Control-Allow-Headers: ", asked);
+    cors_put(request, "Access-Control-Allow-Headers: ", asked);
     cors_put_list(request, "Access-Control-Allow-Methods: ", rule, "AllowedMethod");
     cors_put_list(request, "Access-Control-Expose-Headers: ", rule, "ExposeHeader");
     cors_put_list(request, "Access-Control-Max-Age: ", rule, "MaxAgeSeconds");
@@ -96,15 +93,15 @@ static bool cors_is_found(const struct result *result)
 static bool cors_rules_read(struct flow *flow, const struct result *result)
 {
     struct s3_request *request = (struct s3_request *)flow;
-    json_t *xml = cors_is_found(result) ? s3_xml_parse(result->values[0].body, "CORSConfiguration",
-                                                       prng_next(&request->edge->prng))
-                                        : NULL;
+    json_auto_t *xml = cors_is_found(result)
+                           ? s3_xml_parse(result->values[0].body, "CORSConfiguration",
+                                          prng_next(&request->edge->prng))
+                           : NULL;
     const json_t *rules = json_object_get(xml, "CORSRule");
     bool is_allowed = false;
 
     for (size_t i = 0; !is_allowed && i < json_array_size(rules); i++)
         is_allowed = cors_apply(request, json_array_get(rules, i));
-    json_decref(xml);
     s3_put(&request->extra,
            "Vary: Origin, Access-Control-Request-Headers, Access-Control-Request-Method\r\n");
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)

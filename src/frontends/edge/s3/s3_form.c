@@ -196,7 +196,7 @@ static bool form_read_fields(struct s3_request *request)
             return false;
         disposition = form_disposition(slice_of(rest.data + start, content - start));
         name = form_parameter(disposition, "name");
-        if (name.size == 4 && strncasecmp((const char *)name.data, "file", 4) == 0) {
+        if (text_is_word(name, "file")) {
             bool has_key = form_read_key(request, form_parameter(disposition, "filename"));
 
             buffer_consume(&request->document, content);

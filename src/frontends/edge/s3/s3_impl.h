@@ -24,7 +24,7 @@
 #define S3_XMLNS " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\""
 #define S3_OWNER "<ID>gossamer</ID><DisplayName>gossamer</DisplayName>"
 #define S3_STORAGE_CLASS "<StorageClass>STANDARD</StorageClass>"
-#define S3_VERSION_ID "x-amz-version-id"
+#define S3_VERSION_ID "x-amz-version-id: "
 #define S3_PAIRS_MAX 160u /* headers, parameters or form fields of a request */
 #define S3_PAGE_MAX 1000u /* entries of a listing, and keys of one deletion */
 #define S3_SHA256_SIZE 32u
@@ -231,8 +231,7 @@ void s3_reply(struct edge_answer *answer, const struct result *result);
 unsigned s3_put_fault(struct edge_out *out, const struct edge_fault *fault);
 /* s3_put_error writes the Code and Message elements of the request's error. */
 void s3_put_error(struct buffer *xml, const struct s3_request *request);
-/* s3_put_extra writes the headers of every response, and s3_reply_head the status line too. */
-void s3_put_extra(const struct s3_request *request, struct edge_answer *answer);
+/* s3_reply_head writes the status line and request->extra. */
 void s3_reply_head(const struct s3_request *request, struct edge_answer *answer, unsigned status);
 /* s3_reply_document ends the headers, with request->response as the body. */
 void s3_reply_document(const struct s3_request *request, struct edge_answer *answer);
@@ -269,6 +268,8 @@ bool s3_parse_query(struct slice query, struct buffer *text, struct s3_pairs *pa
 void s3_add(struct buffer *out, struct slice bytes);
 void s3_put(struct buffer *out, const char *text);
 void s3_put_encoded(struct buffer *out, struct slice text, const char *kept);
+/* s3_put_header adds a line to request->extra; `name` includes its colon and space. */
+void s3_put_header(struct s3_request *request, const char *name, struct slice value);
 
 /* --- s3_xml.c */
 /* s3_xml_parse parses a document with the given root element, or returns NULL. An element is a JSON
@@ -375,9 +376,8 @@ static inline bool s3_is_versioned(const struct s3_request *request)
 {
     return request->versioning.base.versioned_ms != 0;
 }
-/* s3_version_read reads a version id, or sets the error. The next three write one. */
+/* s3_version_read reads a version id, or sets the error. The next two write one. */
 bool s3_version_read(struct s3_request *request, struct slice text, struct file_version *version);
-struct slice s3_version_text(const struct file_version *version, char text[2 * FILE_ID_SIZE]);
 void s3_xml_version(struct buffer *out, const char *name, const struct file_version *version);
 void s3_version_header(struct s3_request *request, const char *name,
                        const struct file_version *version, bool is_marker);

@@ -29,9 +29,8 @@ bool s3_join_plan(struct s3_request *request)
     (void)snprintf(text, sizeof text, "%s %s", s3_algorithm_name(algorithm),
                    s3_checksum_type(is_composite));
     s3_attribute_put(&request->attributes, FILE_CHECKSUM_PLAN, slice_text(text));
-    (void)snprintf(text, sizeof text, "x-amz-checksum-algorithm: %s\r\nx-amz-checksum-type: %s\r\n",
-                   s3_algorithm_name(algorithm), s3_checksum_type(is_composite));
-    s3_put(&request->extra, text);
+    s3_put_header(request, "x-amz-checksum-algorithm: ", slice_text(s3_algorithm_name(algorithm)));
+    s3_put_header(request, "x-amz-checksum-type: ", slice_text(s3_checksum_type(is_composite)));
     return true;
 }
 

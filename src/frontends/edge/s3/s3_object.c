@@ -97,17 +97,16 @@ bool s3_get_object(struct s3_request *request)
 void s3_get_object_reply(struct s3_request *request, struct edge_answer *answer)
 {
     struct edge_download *download = &request->download;
-    char count[EDGE_NUMBER_TEXT];
 
     if (!download->has_begun) {
         if (download->read.base.outcome == FILE_OK)
             (void)s3_version_was_read(request);
         edge_download_begin(download, answer);
-        s3_put_extra(request, answer);
+        edge_put_slice(&answer->out, s3_slice(&request->extra));
         s3_attributes_render(request, &answer->out);
         if (download->part > 0 && download->read.info.parts > 0)
-            edge_put_value_field(&answer->out, "x-amz-mp-parts-count: ",
-                                 slice_text(edge_text_number(count, download->read.info.parts)));
+            edge_put_number_header(&answer->out,
+                                   "x-amz-mp-parts-count: ", download->read.info.parts);
     }
     edge_download_send(download, answer);
 }

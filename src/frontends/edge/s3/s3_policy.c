@@ -120,9 +120,7 @@ bool s3_policy_check(struct s3_request *request)
     struct slice code = s3_get(&request->headers, "policy");
     uint8_t *text = buffer_reserve(&request->response, code.size + 1);
     size_t size = text ? s3_base64(code, text, code.size) : SIZE_MAX;
-    json_t *policy = size != SIZE_MAX ? json_loadb((const char *)text, size, 0, NULL) : NULL;
-    bool holds = policy_holds(request, policy);
+    json_auto_t *policy = size != SIZE_MAX ? json_loadb((const char *)text, size, 0, NULL) : NULL;
 
-    json_decref(policy);
-    return holds;
+    return policy_holds(request, policy);
 }

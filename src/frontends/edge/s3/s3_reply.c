@@ -9,15 +9,10 @@ static const struct {
 #include "s3_errors.def"
 };
 
-void s3_put_extra(const struct s3_request *request, struct edge_answer *answer)
-{
-    edge_put_slice(&answer->out, s3_slice(&request->extra));
-}
-
 void s3_reply_head(const struct s3_request *request, struct edge_answer *answer, unsigned status)
 {
     edge_answer_head(answer, status);
-    s3_put_extra(request, answer);
+    edge_put_slice(&answer->out, s3_slice(&request->extra));
 }
 
 void s3_reply_document(const struct s3_request *request, struct edge_answer *answer)

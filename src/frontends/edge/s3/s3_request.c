@@ -156,11 +156,16 @@ bool s3_run_op(struct s3_request *request, flow_step *step, enum op_kind kind, s
                                                      .key = key}});
 }
 
+static bool request_knows_buckets(const struct s3_request *request)
+{
+    return edge_is_strong(request->edge, request->bucket) &&
+           (request->source_bucket.size == 0 ||
+            edge_is_strong(request->edge, request->source_bucket));
+}
+
 bool s3_has_bucket(struct s3_request *request)
 {
-    return (edge_is_strong(request->edge, request->bucket) &&
-            (request->source_bucket.size == 0 ||
-             edge_is_strong(request->edge, request->source_bucket))) ||
+    return request_knows_buckets(request) ||
            s3_fail(request, S3_NoSuchBucket, "there is no such bucket");
 }
 
@@ -199,8 +204,7 @@ static bool request_bucket_probed(struct flow *flow, const struct result *result
 bool s3_check_bucket(struct s3_request *request, s3_stage *then)
 {
     request->after_check = then;
-    if (edge_is_strong(request->edge, request->bucket) &&
-        (request->source_bucket.size == 0 || edge_is_strong(request->edge, request->source_bucket)))
+    if (request_knows_buckets(request))
         return s3_versioning_read(request);
     return s3_run_op(request, request_bucket_probed, OP_GET, request->bucket,
                      slice_text(FILE_CORS_KEY));

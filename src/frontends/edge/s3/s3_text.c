@@ -5,13 +5,10 @@
 
 struct slice s3_word_any_case(const char *list, struct slice text)
 {
-    for (struct slice rest = slice_text(list); rest.size > 0;) {
-        struct slice word = s3_split(&rest, ' ');
-
+    for (struct slice word; edge_word_next(&list, &word);)
         if (text.size == word.size &&
             strncasecmp((const char *)text.data, (const char *)word.data, word.size) == 0)
             return word;
-    }
     return slice_text("");
 }
 
@@ -99,6 +96,13 @@ void s3_add(struct buffer *out, struct slice bytes)
 void s3_put(struct buffer *out, const char *text)
 {
     s3_add(out, slice_text(text));
+}
+
+void s3_put_header(struct s3_request *request, const char *name, struct slice value)
+{
+    s3_put(&request->extra, name);
+    s3_add(&request->extra, value);
+    s3_put(&request->extra, "\r\n");
 }
 
 void s3_put_encoded(struct buffer *out, struct slice text, const char *kept)

@@ -92,7 +92,7 @@ bool s3_version_read(struct s3_request *request, struct slice text, struct file_
            s3_fail(request, S3_InvalidArgument, "the version id is not valid");
 }
 
-struct slice s3_version_text(const struct file_version *version, char text[2 * FILE_ID_SIZE])
+static struct slice s3_version_text(const struct file_version *version, char text[2 * FILE_ID_SIZE])
 {
     field_put_hex(version->id, FILE_ID_SIZE, text);
     return file_version_is_null(version) ? slice_text("null") : slice_of(text, 2 * FILE_ID_SIZE);
@@ -112,10 +112,7 @@ void s3_version_header(struct s3_request *request, const char *name,
 
     if (is_marker)
         s3_put(&request->extra, "x-amz-delete-marker: true\r\n");
-    s3_put(&request->extra, name);
-    s3_put(&request->extra, ": ");
-    s3_add(&request->extra, s3_version_text(version, text));
-    s3_put(&request->extra, "\r\n");
+    s3_put_header(request, name, s3_version_text(version, text));
 }
 
 /* --- reads and writes */
@@ -132,9 +129,8 @@ bool s3_version_was_read(struct s3_request *request)
         char date[29];
 
         date_http(read->info.modified_ms, date);
-        s3_put(&request->extra, "Allow: DELETE\r\nLast-Modified: ");
-        s3_add(&request->extra, slice_of(date, sizeof date));
-        s3_put(&request->extra, "\r\n");
+        s3_put_header(request, "Allow: ", slice_text("DELETE"));
+        s3_put_header(request, "Last-Modified: ", slice_of(date, sizeof date));
         return s3_fail(request, S3_MethodNotAllowed, "this version is a delete marker");
     }
     return outcome == FILE_NOT_MODIFIED || s3_succeeded(request, &read->base);
