@@ -45,78 +45,13 @@ void edge_json_data(json_t *object, struct slice body);
 /* edge_watch_id makes the text of a place among changes: the id of an event (edge_watch.c). */
 json_t *edge_watch_id(const struct watch_cursor *cursor);
 
-/* --- edge_files.c */
-enum edge_verdict edge_files_put(struct edge_call *call);
-enum edge_verdict edge_files_get(struct edge_call *call);
-enum edge_verdict edge_files_delete(struct edge_call *call);
-enum edge_verdict edge_files_list(struct edge_call *call);
-void edge_files_put_reply(struct edge_answer *answer, const struct result *result);
-void edge_files_get_reply(struct edge_answer *answer, const struct result *result);
-void edge_files_delete_reply(struct edge_answer *answer, const struct result *result);
-void edge_files_list_reply(struct edge_answer *answer, const struct result *result);
-
-/* --- edge_history.c */
-enum edge_verdict edge_history_list(struct edge_call *call);
-void edge_history_reply(struct edge_answer *answer, const struct result *result);
-enum edge_verdict edge_purge(struct edge_call *call);
-void edge_purge_reply(struct edge_answer *answer, const struct result *result);
-
-/* --- edge_audit_routes.c */
-enum edge_verdict edge_audit_list(struct edge_call *call);
-void edge_audit_list_reply(struct edge_answer *answer, const struct result *result);
-
 /* --- edge_rollback.c */
-enum edge_verdict edge_rollback(struct edge_call *call);
-enum edge_verdict edge_rollback_body(struct edge_call *call, struct slice text);
-void edge_rollback_reply(struct edge_answer *answer, const struct result *result);
 /* edge_rollback_describe adds the fields of a rollback to the document of its job. */
 void edge_rollback_describe(json_t *job, const struct result_rollback *rollback);
 /* edge_job_reply renders the one job of a result (edge_jobs.c). */
 void edge_job_reply(struct edge_answer *answer, const struct result *result);
 
-/* --- access keys for S3 (edge_tokens.c) */
-enum edge_verdict edge_s3_key(struct edge_call *call);
-enum edge_verdict edge_s3_key_body(struct edge_call *call, struct slice body);
-enum edge_verdict edge_s3_keys(struct edge_call *call);
-void edge_s3_key_reply(struct edge_answer *answer, const struct result *result);
-void edge_s3_keys_reply(struct edge_answer *answer, const struct result *result);
-
-/* --- edge_sql.c */
-enum edge_verdict edge_sql(struct edge_call *call);
-enum edge_verdict edge_sql_body(struct edge_call *call, struct slice body);
-void edge_sql_reply(struct edge_answer *answer, const struct result *result);
-enum edge_verdict edge_indexes(struct edge_call *call);
-enum edge_verdict edge_index_change(struct edge_call *call);
-void edge_indexes_reply(struct edge_answer *answer, const struct result *result);
-
-/* --- edge_txn.c, edge_table.c */
-enum edge_verdict edge_txn(struct edge_call *call);
-enum edge_verdict edge_txn_body(struct edge_call *call, struct slice body);
-void edge_txn_reply(struct edge_answer *answer, const struct result *result);
-/* --- edge_txn_keys.c */
-enum edge_verdict edge_txn_keys(struct edge_call *call);
-enum edge_verdict edge_txn_keys_body(struct edge_call *call, struct slice body);
-void edge_txn_keys_reply(struct edge_answer *answer, const struct result *result);
-enum edge_verdict edge_table_get(struct edge_call *call);
-void edge_table_reply(struct edge_answer *answer, const struct result *result);
-enum edge_verdict edge_table_watch(struct edge_call *call);
-void edge_table_watch_reply(struct edge_answer *answer, const struct result *result);
-
-/* --- edge_batch.c */
-/* edge_batch_reply writes the result of one operation. */
-void edge_batch_reply(struct edge_answer *answer, const struct result *result);
-
-/* --- handlers: one build (and finish) and one reply per route */
-enum edge_verdict edge_kv_get(struct edge_call *call);
-enum edge_verdict edge_kv_put(struct edge_call *call);
-enum edge_verdict edge_kv_delete(struct edge_call *call);
-enum edge_verdict edge_kv_post(struct edge_call *call);
-enum edge_verdict edge_kv_body(struct edge_call *call, struct slice body);
-enum edge_verdict edge_kv_list(struct edge_call *call);
-enum edge_verdict edge_kv_erase(struct edge_call *call);
-void edge_erase_reply(struct edge_answer *answer, const struct result *result);
-void edge_kv_reply_read(struct edge_answer *answer, const struct result *result);
-void edge_kv_reply_write(struct edge_answer *answer, const struct result *result);
+/* --- what the handlers share */
 /* edge_kv_kind, edge_kv_target, edge_kv_context: what all requests for one key share; false:
  * call->fault. */
 void edge_kv_kind(struct edge_call *call, enum op_kind kind);
@@ -124,153 +59,148 @@ bool edge_kv_target(struct edge_call *call);
 bool edge_kv_context(struct edge_call *call);
 /* edge_kv_common reads the parameters consistency and timeout. */
 bool edge_kv_common(struct edge_call *call);
-/* edge_batch takes many operations in one request. */
-enum edge_verdict edge_batch(struct edge_call *call);
-/* edge_watch makes a stream of changes. */
-enum edge_verdict edge_watch(struct edge_call *call);
-void edge_watch_reply(struct edge_answer *answer, const struct result *result);
 /* edge_fence_parse reads the parameter `fence`, after all others; false: call->fault.
  * edge_guard_write ends a `finish`, and starts a flow if the write has a fence or a date.
  * edge_guard_only is a `finish` that does nothing else. edge_fence_refuses renders the error of a
  * write that was fenced off, or returns false. */
 bool edge_fence_parse(struct edge_call *call);
 enum edge_verdict edge_guard_write(struct edge_call *call, enum edge_verdict verdict);
-enum edge_verdict edge_guard_only(struct edge_call *call, struct slice body);
 bool edge_fence_refuses(struct edge_answer *answer);
-enum edge_verdict edge_crdt_get(struct edge_call *call);
-enum edge_verdict edge_crdt_post(struct edge_call *call);
-enum edge_verdict edge_crdt_post_body(struct edge_call *call, struct slice body);
-/* edge_redis.c */
-enum edge_verdict edge_redis(struct edge_call *call);
-enum edge_verdict edge_redis_body(struct edge_call *call, struct slice body);
-void edge_redis_reply(struct edge_answer *answer, const struct result *result);
-enum edge_verdict edge_crdt_delete(struct edge_call *call);
-void edge_crdt_reply_read(struct edge_answer *answer, const struct result *result);
-void edge_crdt_reply_write(struct edge_answer *answer, const struct result *result);
 /* edge_crdt_mismatch refuses a request for a key that holds another type. */
 void edge_crdt_mismatch(struct edge_answer *answer, const struct result *result);
-void edge_list_reply(struct edge_answer *answer, const struct result *result);
 
-enum edge_verdict edge_cluster_members(struct edge_call *call);
-enum edge_verdict edge_cluster_ring(struct edge_call *call);
-enum edge_verdict edge_cluster_overlay(struct edge_call *call);
-enum edge_verdict edge_cluster_ready(struct edge_call *call);
-enum edge_verdict edge_cluster_metrics(struct edge_call *call);
-enum edge_verdict edge_cluster_drain(struct edge_call *call);
-enum edge_verdict edge_cluster_forget(struct edge_call *call);
-enum edge_verdict edge_cluster_join_body(struct edge_call *call, struct slice body);
-enum edge_verdict edge_cluster_block_body(struct edge_call *call, struct slice body);
-enum edge_verdict edge_named(struct edge_call *call);
-enum edge_verdict edge_mesh(struct edge_call *call);
-enum edge_verdict edge_job_cancel(struct edge_call *call);
-enum edge_verdict edge_job_change(struct edge_call *call);
-enum edge_verdict edge_job_change_body(struct edge_call *call, struct slice body);
-enum edge_verdict edge_events(struct edge_call *call);
-void edge_events_reply(struct edge_answer *answer, const struct result *result);
-void edge_debug_keys_reply(struct edge_answer *answer, const struct result *result);
-void edge_traces_reply(struct edge_answer *answer, const struct result *result);
-void edge_debug_clients_reply(struct edge_answer *answer, const struct result *result);
-void edge_debug_gossip_reply(struct edge_answer *answer, const struct result *result);
-enum edge_verdict edge_ring(struct edge_call *call);
-void edge_ring_all_reply(struct edge_answer *answer, const struct result *result);
-enum edge_verdict edge_preview(struct edge_call *call);
-void edge_preview_reply(struct edge_answer *answer, const struct result *result);
 /* edge_weight_parse reads a decimal number from 0 to 64 in steps of 1/256. */
 bool edge_weight_parse(struct slice text, uint16_t *weight);
-enum edge_verdict edge_weight(struct edge_call *call);
-enum edge_verdict edge_keys(struct edge_call *call);
-enum edge_verdict edge_invite_body(struct edge_call *call, struct slice body);
-enum edge_verdict edge_tokens_list(struct edge_call *call);
-enum edge_verdict edge_tokens_body(struct edge_call *call, struct slice body);
-enum edge_verdict edge_tokens_revoke(struct edge_call *call);
-void edge_tokens_reply(struct edge_answer *answer, const struct result *result);
-enum edge_verdict edge_weight_body(struct edge_call *call, struct slice body);
-void edge_jobs_reply(struct edge_answer *answer, const struct result *result);
-void edge_mesh_reply(struct edge_answer *answer, const struct result *result);
 /* The rank of a member as answers spell it. */
 const char *edge_rank_name(enum member_rank rank);
-void edge_keys_reply(struct edge_answer *answer, const struct result *result);
-void edge_invite_reply(struct edge_answer *answer, const struct result *result);
-void edge_weight_reply(struct edge_answer *answer, const struct result *result);
-void edge_self_reply(struct edge_answer *answer, const struct result *result);
-void edge_members_reply(struct edge_answer *answer, const struct result *result);
-void edge_rtt_reply(struct edge_answer *answer, const struct result *result);
-void edge_member_reply(struct edge_answer *answer, const struct result *result);
-void edge_summary_reply(struct edge_answer *answer, const struct result *result);
-void edge_ring_reply(struct edge_answer *answer, const struct result *result);
-void edge_overlay_reply(struct edge_answer *answer, const struct result *result);
-void edge_ready_reply(struct edge_answer *answer, const struct result *result);
-void edge_metrics_reply(struct edge_answer *answer, const struct result *result);
-void edge_accepted_reply(struct edge_answer *answer, const struct result *result);
 
-enum edge_verdict edge_snapshot(struct edge_call *call);
-bool edge_restore_refuse(struct edge_answer *answer, const struct result *result);
-bool edge_snapshot_refuse(struct edge_answer *answer, const struct result *result);
-void edge_snapshot_opened(struct edge_answer *answer, const struct result *result);
-enum edge_verdict edge_backup_page(struct edge_call *call);
-enum edge_verdict edge_restore_page(struct edge_call *call);
-enum edge_verdict edge_restore_body(struct edge_call *call, struct slice body);
-void edge_backup_reply(struct edge_answer *answer, const struct result *result);
-void edge_restore_reply(struct edge_answer *answer, const struct result *result);
-enum edge_verdict edge_space_list(struct edge_call *call);
-enum edge_verdict edge_space_name(struct edge_call *call);
-enum edge_verdict edge_space_put(struct edge_call *call);
-enum edge_verdict edge_space_body(struct edge_call *call, struct slice body);
 /* edge_space_policy reads the name of a balancing policy; 0: there is none of this name. */
 uint8_t edge_space_policy(struct slice name);
-void edge_space_reply(struct edge_answer *answer, const struct result *result);
-void edge_space_list_reply(struct edge_answer *answer, const struct result *result);
+
+/* --- the handlers, by file */
+
+/* edge_audit_routes.c */
+edge_build edge_audit_list;
+edge_render edge_audit_list_reply;
+/* edge_backup.c */
+bool edge_restore_refuse(struct edge_answer *answer, const struct result *result);
+bool edge_snapshot_refuse(struct edge_answer *answer, const struct result *result);
+edge_build edge_snapshot, edge_backup_page, edge_restore_page;
+edge_finish edge_restore_body;
+edge_render edge_snapshot_opened, edge_backup_reply, edge_restore_reply;
+/* edge_batch.c: edge_batch_reply writes the result of one operation */
+edge_build edge_batch;
+edge_render edge_batch_reply;
+/* edge_cluster.c */
+edge_build edge_cluster_members, edge_cluster_ring, edge_cluster_overlay, edge_cluster_ready,
+    edge_cluster_metrics, edge_cluster_drain, edge_cluster_forget;
+edge_finish edge_cluster_join_body, edge_cluster_block_body;
+/* edge_cluster_reply.c */
+edge_render edge_self_reply, edge_members_reply, edge_rtt_reply, edge_member_reply, edge_ring_reply,
+    edge_overlay_reply, edge_accepted_reply;
+/* edge_crdt.c */
+edge_build edge_crdt_get, edge_crdt_post, edge_crdt_delete;
+edge_finish edge_crdt_post_body;
+/* edge_crdt_reply.c */
+edge_render edge_crdt_reply_read, edge_crdt_reply_write;
+/* edge_debug.c */
+edge_render edge_debug_keys_reply, edge_debug_clients_reply, edge_debug_gossip_reply;
+/* edge_events.c */
+edge_build edge_events;
+edge_render edge_events_reply;
+/* edge_fence.c */
+edge_finish edge_guard_only;
+/* edge_files.c */
+edge_build edge_files_put, edge_files_get, edge_files_delete, edge_files_list;
+edge_render edge_files_put_reply, edge_files_get_reply, edge_files_delete_reply,
+    edge_files_list_reply;
+/* edge_history.c */
+edge_build edge_history_list, edge_purge;
+edge_render edge_history_reply, edge_purge_reply;
+/* edge_jobs.c */
+edge_build edge_named, edge_job_cancel, edge_job_change, edge_weight;
+edge_finish edge_job_change_body, edge_weight_body;
+edge_render edge_erase_reply, edge_jobs_reply, edge_weight_reply;
+/* edge_keys.c */
+edge_build edge_keys;
+edge_finish edge_invite_body;
+edge_render edge_keys_reply, edge_invite_reply;
+/* edge_kv.c */
+edge_build edge_kv_get, edge_kv_put, edge_kv_delete, edge_kv_post, edge_kv_list, edge_kv_erase;
+edge_finish edge_kv_body;
+/* edge_kv_reply.c */
+edge_render edge_kv_reply_read, edge_kv_reply_write;
+/* edge_list.c */
+edge_render edge_list_reply;
+/* edge_lock.c */
+edge_build edge_lock_acquire, edge_lock_renew, edge_lock_release, edge_lock_observe;
+edge_finish edge_lock_acquire_body, edge_lock_renew_body;
+edge_render edge_lock_acquire_reply, edge_lock_renew_reply, edge_lock_release_reply,
+    edge_lock_observe_reply;
+/* edge_mesh.c */
+edge_build edge_mesh;
+edge_render edge_mesh_reply;
+/* edge_metrics.c */
+edge_render edge_metrics_reply;
+/* edge_openapi.c */
+edge_render edge_openapi_reply;
+/* edge_page.c */
+edge_build edge_page_build, edge_page_alive, edge_page_problem, edge_page_reserved, edge_ui;
+edge_render edge_ready_reply, edge_page_live, edge_page_welcome, edge_page_version, edge_ui_reply,
+    edge_page_problems, edge_page_problem_one, edge_page_allow;
+/* edge_proxy.c */
+edge_build edge_proxy_list, edge_proxy_put, edge_proxy_remove;
+edge_finish edge_proxy_body;
+edge_render edge_proxy_reply, edge_proxy_list_reply;
+/* edge_redis.c */
+edge_build edge_redis;
+edge_finish edge_redis_body;
+edge_render edge_redis_reply;
+/* edge_ring.c */
+edge_build edge_ring, edge_preview;
+edge_render edge_ring_all_reply, edge_preview_reply;
+/* edge_rollback.c */
+edge_build edge_rollback;
+edge_finish edge_rollback_body;
+edge_render edge_rollback_reply;
+/* edge_service.c */
+edge_build edge_service_list, edge_service_put, edge_service_remove, edge_service_drain,
+    edge_service_hold, edge_service_beat, edge_service_load;
+edge_finish edge_service_body, edge_service_beat_body, edge_service_load_body, edge_service_no_body;
+edge_render edge_service_list_reply, edge_load_reply, edge_service_reply;
+/* edge_settings.c */
+edge_build edge_settings_reload, edge_log_level;
+edge_render edge_settings_reply, edge_settings_changed;
+/* edge_space.c */
 bool edge_space_refuse(struct edge_answer *answer, const struct result *result);
-
-enum edge_verdict edge_service_list(struct edge_call *call);
-enum edge_verdict edge_service_put(struct edge_call *call);
-enum edge_verdict edge_service_body(struct edge_call *call, struct slice body);
-enum edge_verdict edge_service_remove(struct edge_call *call);
-enum edge_verdict edge_service_drain(struct edge_call *call);
-enum edge_verdict edge_service_hold(struct edge_call *call);
-enum edge_verdict edge_service_beat(struct edge_call *call);
-enum edge_verdict edge_service_beat_body(struct edge_call *call, struct slice body);
-enum edge_verdict edge_service_load(struct edge_call *call);
-enum edge_verdict edge_service_load_body(struct edge_call *call, struct slice body);
-enum edge_verdict edge_service_no_body(struct edge_call *call, struct slice body);
-void edge_service_list_reply(struct edge_answer *answer, const struct result *result);
-void edge_load_reply(struct edge_answer *answer, const struct result *result);
-void edge_service_reply(struct edge_answer *answer, const struct result *result);
-
-enum edge_verdict edge_lock_acquire(struct edge_call *call);
-enum edge_verdict edge_lock_acquire_body(struct edge_call *call, struct slice body);
-enum edge_verdict edge_lock_renew(struct edge_call *call);
-enum edge_verdict edge_lock_renew_body(struct edge_call *call, struct slice body);
-enum edge_verdict edge_lock_release(struct edge_call *call);
-enum edge_verdict edge_lock_observe(struct edge_call *call);
-void edge_lock_acquire_reply(struct edge_answer *answer, const struct result *result);
-void edge_lock_renew_reply(struct edge_answer *answer, const struct result *result);
-void edge_lock_release_reply(struct edge_answer *answer, const struct result *result);
-void edge_lock_observe_reply(struct edge_answer *answer, const struct result *result);
-
-enum edge_verdict edge_proxy_list(struct edge_call *call);
-enum edge_verdict edge_proxy_put(struct edge_call *call);
-enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body);
-enum edge_verdict edge_proxy_remove(struct edge_call *call);
-void edge_proxy_reply(struct edge_answer *answer, const struct result *result);
-void edge_proxy_list_reply(struct edge_answer *answer, const struct result *result);
-
-enum edge_verdict edge_page_build(struct edge_call *call);
-enum edge_verdict edge_page_alive(struct edge_call *call);
-enum edge_verdict edge_page_problem(struct edge_call *call);
-enum edge_verdict edge_page_reserved(struct edge_call *call);
-void edge_settings_reply(struct edge_answer *answer, const struct result *result);
-enum edge_verdict edge_settings_reload(struct edge_call *call);
-enum edge_verdict edge_log_level(struct edge_call *call);
-void edge_settings_changed(struct edge_answer *answer, const struct result *result);
-void edge_page_live(struct edge_answer *answer, const struct result *result);
-void edge_page_welcome(struct edge_answer *answer, const struct result *result);
-void edge_page_version(struct edge_answer *answer, const struct result *result);
-void edge_openapi_reply(struct edge_answer *answer, const struct result *result);
-enum edge_verdict edge_ui(struct edge_call *call);
-void edge_ui_reply(struct edge_answer *answer, const struct result *result);
-void edge_page_problems(struct edge_answer *answer, const struct result *result);
-void edge_page_problem_one(struct edge_answer *answer, const struct result *result);
-void edge_page_allow(struct edge_answer *answer, const struct result *result);
+edge_build edge_space_list, edge_space_name, edge_space_put;
+edge_finish edge_space_body;
+edge_render edge_space_reply, edge_space_list_reply;
+/* edge_sql.c */
+edge_build edge_sql, edge_indexes, edge_index_change;
+edge_finish edge_sql_body;
+edge_render edge_sql_reply, edge_indexes_reply;
+/* edge_summary.c */
+edge_render edge_summary_reply;
+/* edge_table.c */
+edge_build edge_table_get, edge_table_watch;
+edge_render edge_table_reply, edge_table_watch_reply;
+/* edge_tokens.c */
+edge_build edge_s3_key, edge_s3_keys, edge_tokens_list, edge_tokens_revoke;
+edge_finish edge_s3_key_body, edge_tokens_body;
+edge_render edge_s3_key_reply, edge_s3_keys_reply, edge_tokens_reply;
+/* edge_traces.c */
+edge_render edge_traces_reply;
+/* edge_txn.c */
+edge_build edge_txn;
+edge_finish edge_txn_body;
+edge_render edge_txn_reply;
+/* edge_txn_keys.c */
+edge_build edge_txn_keys;
+edge_finish edge_txn_keys_body;
+edge_render edge_txn_keys_reply;
+/* edge_watch.c */
+edge_build edge_watch;
+edge_render edge_watch_reply;
 
 #endif

@@ -764,140 +764,76 @@ typedef enum resp_verdict resp_renderer(struct resp_call *call, const struct res
 #define RESP_BUILD(name) enum resp_verdict name(struct resp_call *call)
 #define RESP_RENDER(name)                                                                          \
     enum resp_verdict name(struct resp_call *call, const struct result *result)
-/* resp_self.c, resp_table.c */
-RESP_RENDER(resp_ping);
-RESP_RENDER(resp_echo);
-RESP_RENDER(resp_quit);
-RESP_BUILD(resp_client_build);
-RESP_RENDER(resp_client);
 bool resp_client_name(struct resp_call *call, struct slice name);
-RESP_RENDER(resp_auth);
-RESP_RENDER(resp_hello);
-RESP_RENDER(resp_no_effect);
-RESP_BUILD(resp_config_build);
-RESP_RENDER(resp_config);
-RESP_BUILD(resp_info_build);
-RESP_RENDER(resp_info);
-RESP_RENDER(resp_time);
-RESP_RENDER(resp_commands);
-/* resp_select.c */
-RESP_BUILD(resp_select_build);
-RESP_RENDER(resp_select);
-/* resp_multi.c */
-RESP_RENDER(resp_multi);
-RESP_BUILD(resp_exec_build);
-RESP_BUILD(resp_watch);
-RESP_RENDER(resp_watched);
-RESP_RENDER(resp_unwatch);
-/* resp_edit.c */
-RESP_BUILD(resp_take);
-RESP_RENDER(resp_taken);
-RESP_BUILD(resp_run);
-RESP_RENDER(resp_ran);
-RESP_BUILD(resp_mset);
-RESP_BUILD(resp_edit);
-RESP_RENDER(resp_edited);
-RESP_RENDER(resp_range);
-RESP_BUILD(resp_pfcount);
-RESP_RENDER(resp_pfcounted);
-/* resp_pubsub.c */
-RESP_BUILD(resp_publish);
-RESP_RENDER(resp_published);
-RESP_BUILD(resp_subscribe);
-RESP_RENDER(resp_subscribed);
-RESP_BUILD(resp_pubsub_build);
-RESP_RENDER(resp_pubsub);
-RESP_BUILD(resp_reset_build);
-RESP_RENDER(resp_reset);
-/* resp_stream.c */
-RESP_BUILD(resp_xread);
-RESP_RENDER(resp_xreaded);
-/* resp_script.c */
-RESP_BUILD(resp_eval);
-RESP_RENDER(resp_evaled);
-RESP_BUILD(resp_script_build);
-RESP_RENDER(resp_script);
-RESP_RENDER(resp_exec);
-RESP_RENDER(resp_discard);
-/* resp_kv.c */
-RESP_BUILD(resp_get);
-RESP_RENDER(resp_value);
-RESP_RENDER(resp_value_or_null);
-RESP_RENDER(resp_length);
-RESP_RENDER(resp_is);
-RESP_RENDER(resp_type);
 const char *resp_type_text(unsigned type);
-RESP_RENDER(resp_ttl);
-RESP_BUILD(resp_set);
-RESP_RENDER(resp_stored);
-RESP_BUILD(resp_put);
-RESP_RENDER(resp_done);
-RESP_BUILD(resp_del);
-RESP_RENDER(resp_gone);
-RESP_BUILD(resp_modify);
-RESP_RENDER(resp_modified);
-/* resp_type.c */
-RESP_BUILD(resp_add);
-RESP_RENDER(resp_sum);
-RESP_BUILD(resp_hll_add);
-RESP_RENDER(resp_hll_added);
-RESP_RENDER(resp_estimate);
-RESP_BUILD(resp_member_add);
-RESP_BUILD(resp_member_del);
-RESP_RENDER(resp_new_one);
-RESP_BUILD(resp_member_get);
-RESP_RENDER(resp_member);
-/* resp_type.c */
-RESP_BUILD(resp_field_set);
-RESP_BUILD(resp_field_put);
-RESP_RENDER(resp_field_new);
-RESP_BUILD(resp_field_get);
-RESP_RENDER(resp_field);
-RESP_RENDER(resp_field_is);
-RESP_BUILD(resp_field_make);
-RESP_RENDER(resp_field_made);
-RESP_BUILD(resp_field_add);
-RESP_RENDER(resp_field_sum);
-RESP_BUILD(resp_field_del);
-RESP_RENDER(resp_field_gone);
-/* resp_page.c */
-RESP_BUILD(resp_page);
-RESP_RENDER(resp_members);
-RESP_RENDER(resp_fields);
-/* resp_slow.c */
-RESP_RENDER(resp_slowlog);
-RESP_RENDER(resp_latency);
-RESP_RENDER(resp_monitor);
-/* resp_acl.c */
-RESP_RENDER(resp_acl);
-/* resp_topology.c */
-RESP_BUILD(resp_sentinel_build);
-RESP_RENDER(resp_sentinel);
-RESP_RENDER(resp_role);
 /* resp_is_redirected returns whether a command must go to another peer; true: call->fault.
  * `key` is from resp_first_key. */
 bool resp_is_redirected(struct resp_call *call, uint32_t key);
-RESP_BUILD(resp_cluster_build);
-RESP_RENDER(resp_cluster);
+
+/* resp_acl.c */
+resp_renderer resp_acl;
 /* resp_around.c */
-RESP_BUILD(resp_any_build);
-RESP_RENDER(resp_any);
-RESP_BUILD(resp_memory_build);
-RESP_RENDER(resp_memory);
-RESP_BUILD(resp_replicas_build);
-RESP_RENDER(resp_replicas);
-RESP_BUILD(resp_transfer);
-RESP_RENDER(resp_transferred);
-RESP_RENDER(resp_apart);
-/* resp_scan.c */
-RESP_BUILD(resp_scan);
-RESP_RENDER(resp_scanned);
-RESP_BUILD(resp_keys_build);
-RESP_RENDER(resp_keys);
-RESP_BUILD(resp_size_build);
-RESP_RENDER(resp_size);
+resp_builder resp_any_build, resp_memory_build, resp_replicas_build, resp_transfer;
+resp_renderer resp_any, resp_memory, resp_replicas, resp_transferred, resp_apart;
+/* resp_clients.c */
+resp_builder resp_client_build;
+resp_renderer resp_client;
+/* resp_config.c */
+resp_builder resp_config_build;
+resp_renderer resp_config;
+/* resp_edit.c */
+resp_builder resp_mset, resp_edit, resp_pfcount;
+resp_renderer resp_edited, resp_range, resp_pfcounted;
 /* resp_flush.c */
-RESP_BUILD(resp_flush);
-RESP_RENDER(resp_flushed);
+resp_builder resp_flush;
+resp_renderer resp_flushed;
+/* resp_info.c */
+resp_builder resp_info_build;
+resp_renderer resp_info;
+/* resp_kv.c */
+resp_builder resp_get, resp_set, resp_put, resp_del, resp_modify;
+resp_renderer resp_value, resp_value_or_null, resp_length, resp_is, resp_type, resp_ttl,
+    resp_stored, resp_done, resp_gone, resp_modified;
+/* resp_multi.c */
+resp_builder resp_exec_build, resp_watch;
+resp_renderer resp_multi, resp_watched, resp_unwatch, resp_exec, resp_discard;
+/* resp_page.c */
+resp_builder resp_page;
+resp_renderer resp_members, resp_fields;
+/* resp_pubsub.c */
+resp_builder resp_publish, resp_subscribe, resp_pubsub_build, resp_reset_build;
+resp_renderer resp_published, resp_subscribed, resp_pubsub, resp_reset;
+/* resp_run.c */
+resp_builder resp_run;
+resp_renderer resp_ran;
+/* resp_scan.c */
+resp_builder resp_scan, resp_keys_build, resp_size_build;
+resp_renderer resp_scanned, resp_keys, resp_size;
+/* resp_script.c */
+resp_builder resp_eval, resp_script_build;
+resp_renderer resp_evaled, resp_script;
+/* resp_select.c */
+resp_builder resp_select_build;
+resp_renderer resp_select;
+/* resp_self.c */
+resp_renderer resp_ping, resp_echo, resp_quit, resp_auth, resp_hello, resp_no_effect, resp_time;
+/* resp_slow.c */
+resp_renderer resp_slowlog, resp_latency, resp_monitor;
+/* resp_stream.c */
+resp_builder resp_xread;
+resp_renderer resp_xreaded;
+/* resp_table.c */
+resp_renderer resp_commands;
+/* resp_topology.c */
+resp_builder resp_sentinel_build, resp_cluster_build;
+resp_renderer resp_sentinel, resp_role, resp_cluster;
+/* resp_type.c */
+resp_builder resp_add, resp_hll_add, resp_member_add, resp_member_del, resp_member_get,
+    resp_field_set, resp_field_put, resp_field_get, resp_field_make, resp_field_add, resp_field_del;
+resp_renderer resp_sum, resp_hll_added, resp_estimate, resp_new_one, resp_member, resp_field_new,
+    resp_field, resp_field_is, resp_field_made, resp_field_sum, resp_field_gone;
+/* resp_wait.c */
+resp_builder resp_take;
+resp_renderer resp_taken;
 
 #endif
