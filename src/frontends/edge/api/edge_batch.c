@@ -170,9 +170,8 @@ static enum edge_problem batch_read_all(struct edge_batch *batch, struct edge_co
     bool is_packed = http_slot_at(&conn->ring, conn->number)->sends_msgpack;
     enum status status = STATUS_OK;
     enum edge_problem problem;
-    struct buffer text;
+    edge_buffer_auto text = {.max = BATCH_SIZE_MAX};
 
-    buffer_init(&text, BATCH_SIZE_MAX);
     if (is_packed)
         status = edge_msgpack_read(body, &text);
     if (is_packed && status == STATUS_OK)
@@ -181,7 +180,6 @@ static enum edge_problem batch_read_all(struct edge_batch *batch, struct edge_co
     problem = status == STATUS_OK ? batch_outline(batch, body) : edge_problem_of(status);
     if (problem == PROBLEM_NONE && !batch_keep(batch, conn, body))
         problem = PROBLEM_OVERLOADED;
-    buffer_close(&text);
     return problem;
 }
 
@@ -391,7 +389,7 @@ static bool batch_call(struct edge_conn *conn, struct http_slot *slot)
                              .is_trusted = conn->is_trusted};
     const struct batch_verb *verb = batch_verb(&call, batch->op);
     char once[EDGE_MADE_KEY_SIZE];
-    struct buffer target;
+    edge_buffer_auto target = {.max = EDGE_HEAD_MAX};
     struct slice data;
     bool is_good;
 
@@ -399,14 +397,12 @@ static bool batch_call(struct edge_conn *conn, struct http_slot *slot)
         return false;
     *head = (struct edge_head){.method = verb->method};
     http_conn(conn)->op = (struct op){.kind = OP_GET};
-    buffer_init(&target, EDGE_HEAD_MAX);
     is_good = batch_target(&call, batch->op, verb, &target) && batch_fields(&call, batch, once);
     if (is_good)
         slot->instance = edge_call_copy(&call, head->path);
     is_good = is_good && edge_route_call(&call) == VERDICT_OP &&
               (verb->method & (EDGE_GET | EDGE_DELETE) || /* they have no body */
                (batch_data(&call, batch, &data) && call.route->finish(&call, data) == VERDICT_OP));
-    buffer_close(&target);
     return is_good;
 }
 
@@ -548,7 +544,7 @@ static json_t *batch_result(const struct result *result)
 void edge_batch_reply(struct edge_answer *answer, const struct result *result)
 {
     bool is_missing = result->kind == OP_GET && result->status == STATUS_MISSING;
-    struct buffer text;
+    edge_buffer_auto text = {.max = EDGE_REPLY_MAX};
     json_t *body;
 
     if (result->status == STATUS_TYPE ||
@@ -561,10 +557,8 @@ void edge_batch_reply(struct edge_answer *answer, const struct result *result)
         return;
     }
     body = batch_result(result);
-    buffer_init(&text, EDGE_REPLY_MAX);
     edge_batch_chunk(answer, &text,
                      (answer->slot->part == 1 || buffer_append(&text, ",", 1)) &&
                          edge_json_dump(&text, body));
-    buffer_close(&text);
     json_decref(body);
 }

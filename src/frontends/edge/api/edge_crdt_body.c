@@ -126,7 +126,7 @@ static bool body_register(struct edge_changes *changes, const json_t *update, en
 static bool body_hll(struct edge_changes *changes, const json_t *update)
 {
     json_t *add = body_only(changes, update, "add"), *item;
-    struct buffer arg;
+    edge_buffer_auto arg = {.max = CRDT_CHANGES_MAX * (2 + KEY_SIZE_MAX)};
     bool is_good = json_is_array(add);
     size_t i;
 
@@ -135,7 +135,6 @@ static bool body_hll(struct edge_changes *changes, const json_t *update)
     if (!is_good)
         return edge_call_invalid(changes->call,
                                  "the `add` field of an hll must be a list of strings", NULL);
-    buffer_init(&arg, CRDT_CHANGES_MAX * (2 + KEY_SIZE_MAX));
     json_array_foreach(add, i, item)
     {
         uint8_t size[2] = {(uint8_t)(json_string_length(item) >> 8),
@@ -146,7 +145,6 @@ static bool body_hll(struct edge_changes *changes, const json_t *update)
                   buffer_append(&arg, json_string_value(item), json_string_length(item));
     }
     is_good = is_good && edge_crdt_add(changes, TYPE_HLL, slice_of(arg.data, arg.size));
-    buffer_close(&arg);
     return is_good;
 }
 

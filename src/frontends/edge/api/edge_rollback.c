@@ -62,17 +62,15 @@ static enum edge_verdict rollback_read_name(struct edge_call *call, const json_t
 {
     struct rollback_request *request = call->slot->route_data;
     struct slice key = edge_json_slice(plain);
-    struct buffer decoded;
+    edge_buffer_auto decoded = {.max = EDGE_JSON_SIZE_MAX};
     enum edge_verdict verdict = VERDICT_OP;
 
-    buffer_init(&decoded, EDGE_JSON_SIZE_MAX);
     if (coded && !edge_base64_plain(&decoded, edge_json_slice(coded), &key))
         verdict = edge_call_fault(call, PROBLEM_BAD_REQUEST, "invalid base64 in the body");
     else if (key.size > 0 && !keyname_of(key, request->name, name))
         verdict = edge_call_fault(call, PROBLEM_BAD_REQUEST, "a key may have at most 1024 bytes");
     else if (key.size > 0)
         name->data = memmove(request->name, name->data, name->size);
-    buffer_close(&decoded);
     return verdict;
 }
 

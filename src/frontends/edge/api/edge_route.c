@@ -7,11 +7,9 @@
 #define DEADLINE_BYTES_PER_MS 1024u
 #define KV_READ "consistency timeout siblings sibling wait at version timing"
 #define TXN_BODY_MAX (1u << 20)
-#define KV_READ_LATER "type"
+#define KV_LATER "type"
 #define KV_WRITE "consistency timeout sloppy return ttl timing"
-#define KV_WRITE_LATER "type"
 #define CRDT_READ "consistency timeout member field start_after next limit at timing"
-#define CRDT_READ_LATER ""
 #define CRDT_WRITE                                                                                 \
     "consistency timeout sloppy return ttl add add_member remove_member set type timing"
 #define KV_LIST "prefix delimiter start_after next limit values at consistency timeout timing"
@@ -22,17 +20,17 @@
 /* pattern, methods, scope, local only, body, parameters, later ones, kind, build, finish, refuse,
  * reply, summary, example */
 static const struct edge_route EDGE_ROUTES[] = {
-    {"/v1/kv/{ns}/{key...}", GET_HEAD, SCOPE_READ, false, 0, KV_READ, KV_READ_LATER, 0, edge_kv_get,
+    {"/v1/kv/{ns}/{key...}", GET_HEAD, SCOPE_READ, false, 0, KV_READ, KV_LATER, 0, edge_kv_get,
      NULL, NULL, edge_kv_reply_read, "Read the value of a key",
      "200 /v1/kv/app/greeting?consistency=quorum"},
-    {"/v1/kv/{ns}/{key...}", EDGE_PUT, SCOPE_WRITE, false, 0, KV_WRITE " fence", KV_WRITE_LATER, 0,
+    {"/v1/kv/{ns}/{key...}", EDGE_PUT, SCOPE_WRITE, false, 0, KV_WRITE " fence", KV_LATER, 0,
      edge_kv_put, edge_kv_body, NULL, edge_kv_reply_write, "Store the body as the value of a key",
      "201,204,200 /v1/kv/app/greeting?ttl=1h hello"},
     {"/v1/kv/{ns}/{key...}", EDGE_DELETE, SCOPE_WRITE, false, 0,
      "consistency timeout sloppy type timing fence", "", 0, edge_kv_delete, edge_guard_only, NULL,
      edge_kv_reply_write, "Delete a key of any type", "204 /v1/kv/app/greeting"},
-    {"/v1/crdt/{ns}/{key...}", GET_HEAD, SCOPE_READ, false, 0, CRDT_READ, CRDT_READ_LATER, 0,
-     edge_crdt_get, NULL, NULL, edge_crdt_reply_read, "Read a CRDT", "200 /v1/crdt/app/hits"},
+    {"/v1/crdt/{ns}/{key...}", GET_HEAD, SCOPE_READ, false, 0, CRDT_READ, "", 0, edge_crdt_get,
+     NULL, NULL, edge_crdt_reply_read, "Read a CRDT", "200 /v1/crdt/app/hits"},
     {"/v1/crdt/{ns}/{key...}", EDGE_POST, SCOPE_WRITE, false, 0, CRDT_WRITE " fence", "", 0,
      edge_crdt_post, edge_crdt_post_body, NULL, edge_crdt_reply_write,
      "Update a counter, flag, register, set, map or HyperLogLog",
@@ -50,7 +48,7 @@ static const struct edge_route EDGE_ROUTES[] = {
     {"/v1/kv/{ns}", GET_HEAD, SCOPE_READ, false, 0, KV_LIST, "", OP_LIST, edge_kv_list, NULL,
      edge_answer_failure, edge_list_reply, "List keys in byte order",
      "200 /v1/kv/app?prefix=img/&delimiter=/&limit=100&values=true"},
-    {"/v1/kv/{ns}", EDGE_POST, SCOPE_WRITE, false, 0, KV_WRITE, KV_WRITE_LATER, 0, edge_kv_post,
+    {"/v1/kv/{ns}", EDGE_POST, SCOPE_WRITE, false, 0, KV_WRITE, KV_LATER, 0, edge_kv_post,
      edge_kv_body, NULL, edge_kv_reply_write, "Store the body under a generated key",
      "201 /v1/kv/app hello"},
     {"/v1/kv/{ns}", EDGE_DELETE, SCOPE_WRITE, false, 0, "prefix confirm await consistency timeout",

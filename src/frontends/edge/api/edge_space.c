@@ -234,6 +234,8 @@ enum edge_verdict edge_space_body(struct edge_call *call, struct slice body)
     const char *name;
     json_t *value;
 
+    call->op->space.settings =
+        (struct space_settings){.is_moving = call->op->space.settings.is_moving};
     json_object_foreach(json, name, value)
     {
         if (!space_field(call, name, value))

@@ -194,7 +194,7 @@ void edge_sql_reply(struct edge_answer *answer, const struct result *result)
 {
     bool is_lines = answer->slot->is_lines;
     struct edge_fault fault;
-    struct buffer text;
+    edge_buffer_auto text = {.max = EDGE_OUTPUT_MAX};
     struct edge_out out;
 
     if (result->status != STATUS_OK)
@@ -203,7 +203,6 @@ void edge_sql_reply(struct edge_answer *answer, const struct result *result)
         edge_answer_fault(answer, &fault, result);
         return;
     }
-    buffer_init(&text, EDGE_OUTPUT_MAX);
     edge_out_begin(&out, &text, 1024);
     if (result->status == STATUS_OK && is_lines) {
         sql_put_lines(&out, result);
@@ -220,7 +219,6 @@ void edge_sql_reply(struct edge_answer *answer, const struct result *result)
         sql_send(answer, result, slice_of(text.data, text.size));
     else
         answer->out.is_full = true;
-    buffer_close(&text);
 }
 
 /* --- indexes */

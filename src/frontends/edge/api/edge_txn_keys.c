@@ -180,12 +180,11 @@ static bool keys_act(struct edge_call *call, const json_t *item, struct buffer *
 static bool keys_steps(struct edge_call *call, const json_t *items, bool is_test,
                        struct writer *out)
 {
-    struct buffer bytes;
+    edge_buffer_auto bytes = {.max = VALUE_SIZE_MAX};
     const json_t *item;
     bool is_good = true;
     size_t i;
 
-    buffer_init(&bytes, VALUE_SIZE_MAX);
     json_array_foreach(items, i, item)
     {
         struct edit_step step = {.kind = EDIT_GET};
@@ -196,7 +195,6 @@ static bool keys_steps(struct edge_call *call, const json_t *items, bool is_test
         if (is_good && keys_is_permanent(item))
             keys_persist(out);
     }
-    buffer_close(&bytes);
     return is_good;
 }
 

@@ -32,12 +32,20 @@ static enum edge_verdict session_run(struct edge_call *call, bool is_ready)
     return edge_call_flow(call, &keys->flow);
 }
 
+static struct flow *session_flow(const struct edge_call *call)
+{
+    struct flow *flow = &consul_ask_of(call->slot)->keys.flow;
+
+    flow->context = call->slot;
+    return flow;
+}
+
 static enum edge_verdict session_read(struct edge_call *call, flow_step *done)
 {
     struct consul_id id;
 
     (void)consul_id_read(consul_ask_of(call->slot)->name, &id);
-    return session_run(call, consul_lease_read(&consul_ask_of(call->slot)->keys.flow, &id, done));
+    return session_run(call, consul_lease_read(session_flow(call), &id, done));
 }
 
 enum edge_verdict consul_session(struct edge_call *call)
@@ -75,8 +83,7 @@ enum edge_verdict consul_session_create(struct edge_call *call, struct slice bod
     keys->session.record = consul_record_parse(call, body, &id);
     if (!keys->session.record)
         return VERDICT_FAULT;
-    return session_run(
-        call, consul_lease_create(&consul_ask_of(call->slot)->keys.flow, &id, session_created));
+    return session_run(call, consul_lease_create(session_flow(call), &id, session_created));
 }
 
 static bool session_renewed(struct flow *flow, const struct result *result)
@@ -278,7 +285,7 @@ enum edge_verdict consul_session_list(struct edge_call *call, struct slice body)
     ask->keys.read = (struct op){
         .kind = OP_LIST, .ns = slice_text(SESSIONS_NAMESPACE), .list.prefix = ask->name};
     ask->keys.resume = session_list_again;
-    return session_run(call, session_list_again(&consul_ask_of(call->slot)->keys.flow, NULL));
+    return session_run(call, session_list_again(session_flow(call), NULL));
 }
 
 void consul_session_reply(struct edge_answer *answer, const struct result *result)

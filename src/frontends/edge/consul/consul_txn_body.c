@@ -105,6 +105,7 @@ static enum edge_verdict body_start(struct edge_call *call)
     for (uint32_t i = 0; i < keys->txn->verb_count; i++) /* the commit has a second copy */
         keys->txn->held += 2 * keys->txn->verbs[i].value->size;
     edge_hold(keys->edge, 0, keys->txn->held);
+    keys->flow.context = call->slot;
     if (!consul_txn_start(&keys->flow))
         return edge_call_fault(call, keys->problem, keys->detail);
     body_audit(call->conn, keys);

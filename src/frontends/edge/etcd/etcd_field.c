@@ -7,26 +7,19 @@ bool etcd_refuse(struct etcd_in *in, enum edge_problem problem, const char *why)
     return edge_refuse(in->call->fault, problem, why);
 }
 
-json_t *etcd_in_open(struct etcd_in *in, struct edge_call *call, struct slice body)
+bool etcd_in_open(struct etcd_in *in, struct edge_call *call, struct slice body)
 {
-    json_t *json;
-
-    *in = (struct etcd_in){.call = call};
-    buffer_init(&in->bytes, ETCD_BODY_MAX * 2);
+    *in = (struct etcd_in){.call = call, .bytes.max = ETCD_BODY_MAX * 2};
     /* Reserved at once, so that slices into it stay. */
-    if (!buffer_reserve(&in->bytes, body.size + 4)) {
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
-        return NULL;
-    }
-    json = edge_json_read(call, body.size > 0 ? body : slice_text("{}"));
-    if (!json)
-        buffer_close(&in->bytes);
-    return json;
+    if (!buffer_reserve(&in->bytes, body.size + 4))
+        return etcd_refuse(in, PROBLEM_OVERLOADED, "out of memory");
+    in->json = edge_json_read(call, body.size > 0 ? body : slice_text("{}"));
+    return in->json;
 }
 
-void etcd_in_close(struct etcd_in *in, json_t *json)
+void etcd_in_close(struct etcd_in *in)
 {
-    json_decref(json);
+    json_decref(in->json);
     buffer_close(&in->bytes);
 }
 

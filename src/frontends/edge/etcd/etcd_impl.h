@@ -92,11 +92,14 @@ static inline struct etcd_ask *etcd_ask_of(const struct http_slot *slot)
  * text, words or their numbers; null is nothing. False: call->fault. */
 struct etcd_in {
     struct edge_call *call;
+    json_t *json;        /* owned; the body */
     struct buffer bytes; /* what was base64 */
 };
-/* etcd_in_open parses a body; an empty one is {}. NULL: call->fault. etcd_in_close frees both. */
-json_t *etcd_in_open(struct etcd_in *in, struct edge_call *call, struct slice body);
-void etcd_in_close(struct etcd_in *in, json_t *json);
+/* etcd_in_open parses a body; an empty one is {}. False: call->fault. In either case, etcd_in_close
+ * must follow, which a variable of the type etcd_in_auto does at the end of its scope. */
+bool etcd_in_open(struct etcd_in *in, struct edge_call *call, struct slice body);
+void etcd_in_close(struct etcd_in *in);
+#define etcd_in_auto __attribute__((cleanup(etcd_in_close))) struct etcd_in
 json_t *etcd_field(const json_t *object, const char *name);
 bool etcd_field_bytes(struct etcd_in *in, const json_t *object, const char *name,
                       struct slice *value);
@@ -169,8 +172,6 @@ void etcd_number(json_t *object, const char *name, uint64_t number);
 /* etcd_append takes over an item for the list `name`. A list without items does not appear. */
 void etcd_append(json_t *object, const char *name, json_t *item);
 void etcd_id(json_t *object, const char *name, uint64_t id);
-/* etcd_member_id sets a field to the id of a peer, which is unsigned. */
-void etcd_member_id(json_t *object, const char *name, uint64_t id8);
 /* etcd_document begins a reply: an object with the header; revision 0: none. */
 json_t *etcd_document(const struct edge *edge, uint64_t revision);
 /* etcd_entry makes a key with its value. */

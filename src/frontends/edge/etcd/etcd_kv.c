@@ -60,13 +60,11 @@ static enum edge_verdict kv_ask(struct edge_call *call, const struct table_op *a
         .range = act->range, .field = TABLE_VERSION, .relation = TABLE_GREATER};
     size_t size = 256 + 2 * act->range.from.size + act->range.to.size + act->value.size;
     struct etcd_ask *asked = etcd_ask_new(call, 1);
-    enum edge_verdict verdict;
+    edge_buffer_auto room = {.max = ETCD_BODY_MAX * 2};
     struct table_builder ask;
-    struct buffer room;
 
     if (!asked)
         return VERDICT_FAULT;
-    buffer_init(&room, ETCD_BODY_MAX * 2);
     if (!buffer_reserve(&room, size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     asked->acts[0] = (struct etcd_act){.verb = act->kind, .wants_old = act->flags & TABLE_OLD};
@@ -77,9 +75,7 @@ static enum edge_verdict kv_ask(struct edge_call *call, const struct table_op *a
     table_build_then(&ask);
     table_build_op(&ask, act);
     table_build_else(&ask);
-    verdict = etcd_ask_change(call, &ask);
-    buffer_close(&room);
-    return verdict;
+    return etcd_ask_change(call, &ask);
 }
 
 /* A request that is one act, as `read` makes it. */
@@ -87,17 +83,11 @@ static enum edge_verdict kv_change(struct edge_call *call, struct slice body,
                                    bool (*read)(struct etcd_in *, const json_t *,
                                                 struct table_op *))
 {
-    struct etcd_in in;
-    json_t *json = etcd_in_open(&in, call, body);
-    enum edge_verdict verdict = VERDICT_FAULT;
+    etcd_in_auto in;
     struct table_op act;
 
-    if (!json)
-        return VERDICT_FAULT;
-    if (read(&in, json, &act))
-        verdict = kv_ask(call, &act);
-    etcd_in_close(&in, json);
-    return verdict;
+    return etcd_in_open(&in, call, body) && read(&in, in.json, &act) ? kv_ask(call, &act)
+                                                                     : VERDICT_FAULT;
 }
 
 enum edge_verdict etcd_put(struct edge_call *call, struct slice body)
@@ -187,17 +177,12 @@ void etcd_change_reply(struct edge_answer *answer, const struct result *result)
 
 enum edge_verdict etcd_compact(struct edge_call *call, struct slice body)
 {
-    struct etcd_in in;
-    json_t *json = etcd_in_open(&in, call, body);
-    struct etcd_ask *ask = json ? etcd_ask_new(call, 0) : NULL;
-    enum edge_verdict verdict = VERDICT_FAULT;
+    etcd_in_auto in;
+    struct etcd_ask *ask = etcd_in_open(&in, call, body) ? etcd_ask_new(call, 0) : NULL;
 
-    if (!json)
+    if (!ask || !etcd_field_number(&in, in.json, "revision", &ask->revision))
         return VERDICT_FAULT;
-    if (ask && etcd_field_number(&in, json, "revision", &ask->revision))
-        verdict = etcd_ask_read(call);
-    etcd_in_close(&in, json);
-    return verdict;
+    return etcd_ask_read(call);
 }
 
 void etcd_compact_reply(struct edge_answer *answer, const struct result *result)

@@ -5,17 +5,13 @@
 /* Begins a request that names a lease; NULL: call->fault. */
 static struct etcd_ask *lease_begin(struct edge_call *call, struct slice body)
 {
-    struct etcd_in in;
-    json_t *json = etcd_in_open(&in, call, body);
-    struct etcd_ask *ask = json ? etcd_ask_new(call, 1) : NULL;
+    etcd_in_auto in;
+    struct etcd_ask *ask = etcd_in_open(&in, call, body) ? etcd_ask_new(call, 1) : NULL;
 
-    if (!json)
-        return NULL;
-    if (ask && (!etcd_field_number(&in, json, "ID", &ask->lease) ||
-                !etcd_field_number(&in, json, "TTL", &ask->ttl_s) ||
-                !etcd_field_flag(&in, json, "keys", &ask->wants_keys)))
-        ask = NULL; /* the slot keeps it */
-    etcd_in_close(&in, json);
+    if (!ask || !etcd_field_number(&in, in.json, "ID", &ask->lease) ||
+        !etcd_field_number(&in, in.json, "TTL", &ask->ttl_s) ||
+        !etcd_field_flag(&in, in.json, "keys", &ask->wants_keys))
+        return NULL; /* the slot keeps it */
     return ask;
 }
 
@@ -85,7 +81,7 @@ void etcd_renew_reply(struct edge_answer *answer, const struct result *result)
 {
     struct table_result renewed = {0};
     struct table_reply reply;
-    json_t *body, *outer;
+    json_t *body;
 
     if (!etcd_reply_open(answer, result, &reply))
         return;
@@ -96,9 +92,7 @@ void etcd_renew_reply(struct edge_answer *answer, const struct result *result)
     body = etcd_document(answer->edge, result->revision);
     etcd_id(body, "ID", etcd_ask_of(answer->slot)->lease);
     etcd_number(body, "TTL", renewed.ttl_ms / 1000);
-    outer = json_object();
-    edge_json_put(outer, "result", body);
-    etcd_send(answer, outer);
+    etcd_send(answer, EDGE_JSON({"result", body}));
 }
 
 void etcd_revoke_reply(struct edge_answer *answer, const struct result *result)

@@ -40,15 +40,14 @@ enum edge_verdict etcd_members(struct edge_call *call)
 
 static json_t *member_url(const struct result_member *member, const struct result_member *self)
 {
-    char text[ADDRESS_TEXT_MAX], whole[ADDRESS_TEXT_MAX + 8];
+    char text[ADDRESS_TEXT_MAX];
     struct address at;
     struct slice scheme;
 
     if (!edge_member_listens(member, self, "etcd=", &scheme, &at))
         return NULL;
-    snprintf(whole, sizeof whole, "%.*s%s", (int)scheme.size, (const char *)scheme.data,
-             address_format(&at, text));
-    return json_string(whole);
+    return json_sprintf("%.*s%s", (int)scheme.size, (const char *)scheme.data,
+                        address_format(&at, text));
 }
 
 /* The way the client came. */
@@ -70,22 +69,18 @@ void etcd_members_reply(struct edge_answer *answer, const struct result *result)
             self = &result->view.members[i];
     for (uint32_t i = 0; i < result->view.member_count; i++) {
         const struct result_member *member = &result->view.members[i];
-        json_t *shown, *url, *urls;
+        json_t *url;
 
         if (member->rank != RANK_ALIVE && member != self)
             continue;
         url = member == self && answer->slot->key.size > 0
                   ? member_own_url(member, answer->slot->key)
                   : member_url(member, self);
-        if (!url)
-            continue;
-        shown = json_object();
-        urls = json_array();
-        edge_json_add(urls, url);
-        etcd_member_id(shown, "ID", bytes_load_u64(member->id.bytes));
-        edge_json_put(shown, "name", edge_json_label(&member->name));
-        edge_json_put(shown, "clientURLs", urls);
-        edge_json_add(members, shown);
+        if (url)
+            edge_json_add(members,
+                          EDGE_JSON({"ID", edge_json_decimal(bytes_load_u64(member->id.bytes))},
+                                    {"name", edge_json_label(&member->name)},
+                                    {"clientURLs", json_pack("[o]", url)}));
     }
     edge_json_put(body, "members", members);
     etcd_send(answer, body);
@@ -109,7 +104,8 @@ void etcd_self_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(body, "version", json_string(ETCD_VERSION));
     etcd_number(body, "dbSize", result->values[0].body.size);
     etcd_number(body, "dbSizeInUse", result->values[0].body.size);
-    etcd_member_id(body, "leader", answer->edge->config.id8); /* whoever is asked does it all */
+    /* Any peer does all that a leader would. */
+    edge_json_put(body, "leader", edge_json_decimal(answer->edge->config.id8));
     etcd_revision(answer->edge, body, "raftIndex", result->revision);
     etcd_revision(answer->edge, body, "raftAppliedIndex", result->revision);
     etcd_number(body, "raftTerm", 1);
@@ -122,26 +118,20 @@ enum edge_verdict etcd_login(struct edge_call *call, struct slice body)
 {
     const struct token *token = NULL;
     struct slice password;
-    struct etcd_in in;
-    const json_t *text;
-    json_t *json;
+    etcd_in_auto in = {0};
 
     if (edge_auth_is_pending(&call->edge->config))
         return edge_call_fault(call, PROBLEM_NOT_READY, "the peer has not joined its cluster yet");
     if (!edge_auth_is_required(&call->edge->config))
         return edge_call_fault(call, PROBLEM_PRECONDITION_FAILED, etcd_error_text(ETCD_NO_AUTH));
-    json = etcd_in_open(&in, call, body);
-    if (!json)
+    if (!etcd_in_open(&in, call, body))
         return VERDICT_FAULT;
-    text = etcd_field(json, "password");
-    password = edge_json_slice(text);
+    password = edge_json_slice(etcd_field(in.json, "password"));
     if (password.size > 0 && edge_auth_token(call->edge, password, &token) != 0 &&
         buffer_append(&call->slot->base.body, password.data, password.size)) {
         *call->op = (struct op){.kind = OP_SELF};
-        etcd_in_close(&in, json);
         return VERDICT_OP;
     }
-    etcd_in_close(&in, json);
     if (token)
         return edge_call_fault(call, PROBLEM_NOT_READY, "the peer cannot check the token yet");
     return edge_call_fault(call, PROBLEM_BAD_REQUEST, etcd_error_text(ETCD_BAD_PASSWORD));

@@ -87,7 +87,6 @@ void etcd_view_show(const struct edge *edge, const struct etcd_view *view,
                     struct table_entry *entries, uint32_t count, json_t *into)
 {
     uint32_t shown = 0;
-    json_t *kvs;
 
     for (uint32_t i = 0; i < count; i++)
         if (view_is_in(entries[i].changed, view->changed) &&
@@ -99,30 +98,21 @@ void etcd_view_show(const struct edge *edge, const struct etcd_view *view,
         if (!view->is_count_only)
             edge_json_put(into, "more", json_true());
     }
-    if (shown > 0 && !view->is_count_only) {
-        kvs = json_array();
-        for (uint32_t i = 0; i < shown; i++)
-            edge_json_add(kvs, etcd_entry(edge, &entries[i], !view->is_keys_only));
-        edge_json_put(into, "kvs", kvs);
-    }
+    for (uint32_t i = 0; i < shown && !view->is_count_only; i++)
+        etcd_append(into, "kvs", etcd_entry(edge, &entries[i], !view->is_keys_only));
     etcd_number(into, "count", count);
 }
 
 enum edge_verdict etcd_range(struct edge_call *call, struct slice body)
 {
-    struct etcd_in in;
-    json_t *json = etcd_in_open(&in, call, body);
-    struct etcd_ask *ask = json ? etcd_ask_new(call, 0) : NULL;
-    enum edge_verdict verdict = VERDICT_FAULT;
+    etcd_in_auto in;
+    struct etcd_ask *ask = etcd_in_open(&in, call, body) ? etcd_ask_new(call, 0) : NULL;
     struct table_range range;
 
-    if (!json)
+    if (!ask || !etcd_field_range(&in, in.json, &range) ||
+        !etcd_view_read(&in, in.json, &ask->view) || !etcd_ask_keep(call, &range))
         return VERDICT_FAULT;
-    if (ask && etcd_field_range(&in, json, &range) && etcd_view_read(&in, json, &ask->view) &&
-        etcd_ask_keep(call, &range))
-        verdict = etcd_ask_read(call);
-    etcd_in_close(&in, json);
-    return verdict;
+    return etcd_ask_read(call);
 }
 
 /* Tells whether the table is now as it was at a revision. Leases that are renewed count revisions

@@ -106,13 +106,6 @@ void etcd_id(json_t *object, const char *name, uint64_t id)
     edge_json_put(object, name, json_sprintf("%lld", (long long)id));
 }
 
-void etcd_member_id(json_t *object, const char *name, uint64_t id8)
-{
-    char text[EDGE_NUMBER_TEXT];
-
-    edge_json_put(object, name, json_string(edge_text_number(text, id8)));
-}
-
 void etcd_number(json_t *object, const char *name, uint64_t number)
 {
     if (number != 0)
@@ -131,7 +124,7 @@ json_t *etcd_document(const struct edge *edge, uint64_t revision)
     json_t *header = json_object();
 
     etcd_number(header, "cluster_id", etcd_peer(edge)->born);
-    etcd_member_id(header, "member_id", edge->config.id8);
+    edge_json_put(header, "member_id", edge_json_decimal(edge->config.id8));
     etcd_revision(edge, header, "revision", revision);
     etcd_number(header, "raft_term", 1);
     return EDGE_JSON({"header", header});

@@ -40,14 +40,9 @@ enum edge_verdict etcd_health(struct edge_call *call)
 
 enum edge_verdict etcd_begin(struct edge_call *call)
 {
-    struct slice api = call->parts[0];
-
-    if (!slice_equal(api, slice_text("v3")) && !slice_equal(api, slice_text("v3beta")) &&
-        !slice_equal(api, slice_text("v3alpha")))
+    if (!edge_words_have("v3 v3beta v3alpha", call->parts[0]))
         return edge_call_fault(call, PROBLEM_NOT_FOUND, "there is no such route");
-    *call->op = turn_op(call->edge, OP_GET);
-    call->slot->kind = OP_GET;
-    return VERDICT_OP;
+    return etcd_health(call); /* the same read, for the check of the token */
 }
 
 struct etcd_ask *etcd_ask_new(struct edge_call *call, unsigned act_count)

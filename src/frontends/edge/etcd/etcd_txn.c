@@ -138,23 +138,18 @@ static enum edge_verdict txn_read(struct txn *txn, struct edge_call *call, const
 
 enum edge_verdict etcd_txn(struct edge_call *call, struct slice body)
 {
-    enum edge_verdict verdict;
+    enum edge_verdict verdict = VERDICT_FAULT;
     size_t size = 4 * body.size + 256; /* the shortest test or act has a quarter of its size */
-    struct buffer room;
+    edge_buffer_auto room = {.max = 4 * ETCD_BODY_MAX + 256};
     SCRATCH struct txn txn;
-    json_t *json = etcd_in_open(&txn.in, call, body);
 
-    if (!json)
-        return VERDICT_FAULT;
-    buffer_init(&room, 4 * ETCD_BODY_MAX + 256);
-    if (buffer_reserve(&room, size)) {
+    if (etcd_in_open(&txn.in, call, body) &&
+        (buffer_reserve(&room, size) ||
+         etcd_refuse(&txn.in, PROBLEM_OVERLOADED, "out of memory"))) {
         table_build_begin(&txn.ask, room.data, size);
-        verdict = txn_read(&txn, call, json);
-    } else {
-        verdict = edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
+        verdict = txn_read(&txn, call, txn.in.json);
     }
-    buffer_close(&room);
-    etcd_in_close(&txn.in, json);
+    etcd_in_close(&txn.in);
     return verdict;
 }
 
@@ -164,18 +159,16 @@ enum edge_verdict etcd_txn(struct edge_call *call, struct slice body)
 static json_t *txn_response(const struct edge *edge, const struct etcd_act *act,
                             struct table_reply *reply, uint64_t revision)
 {
-    json_t *body = json_object(), *header = json_object(), *response = json_object();
+    const char *name = act->verb == TABLE_GET   ? "response_range"
+                       : act->verb == TABLE_PUT ? "response_put"
+                                                : "response_delete_range";
+    json_t *body = json_object(), *header = json_object();
 
     etcd_revision(edge, header, "revision", revision);
     edge_json_put(body, "header", header);
     if (reply->outcome != TABLE_REPEATED)
         etcd_act_show(edge, act, reply, body);
-    edge_json_put(response,
-                  act->verb == TABLE_GET   ? "response_range"
-                  : act->verb == TABLE_PUT ? "response_put"
-                                           : "response_delete_range",
-                  body);
-    return response;
+    return EDGE_JSON({name, body});
 }
 
 /* Tells whether the results of what was done before can be told all the same. */

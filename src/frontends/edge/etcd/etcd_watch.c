@@ -20,17 +20,13 @@
 
 static void watch_message(struct edge_answer *answer, const char *name, json_t *content)
 {
-    json_t *message = json_object();
-    struct buffer text;
+    json_auto_t *message = EDGE_JSON({name, content});
+    edge_buffer_auto text = {.max = EDGE_REPLY_MAX};
 
-    edge_json_put(message, name, content);
-    buffer_init(&text, EDGE_REPLY_MAX);
     if (edge_json_dump(&text, message))
         edge_stream_chunk(answer, slice_of(text.data, text.size));
     else
         answer->out.is_full = true;
-    buffer_close(&text);
-    json_decref(message);
 }
 
 static json_t *watch_document(const struct edge_answer *answer, uint64_t revision)
@@ -84,7 +80,8 @@ static bool watch_tell(struct edge_answer *answer, const struct table *table,
                        const struct table *snapshot)
 {
     const struct etcd_ask *ask = etcd_ask_of(answer->slot);
-    json_t *events = json_array(), *document;
+    json_auto_t *events = json_array();
+    json_t *document;
     bool is_complete = true;
 
     for (uint32_t i = 0; i < table->event_count; i++) {
@@ -105,7 +102,6 @@ static bool watch_tell(struct edge_answer *answer, const struct table *table,
         edge_json_put(document, "events", json_incref(events));
         watch_message(answer, "result", document);
     }
-    json_decref(events);
     return is_complete;
 }
 
@@ -281,27 +277,24 @@ static bool watch_read(struct etcd_in *in, const json_t *create, struct etcd_ask
 
 enum edge_verdict etcd_watch(struct edge_call *call, struct slice body)
 {
-    struct etcd_in in;
-    json_t *json = etcd_in_open(&in, call, body);
-    const json_t *create = etcd_field(json, "create_request");
-    struct etcd_ask *ask = create ? etcd_ask_new(call, 0) : NULL;
-    enum edge_verdict verdict = VERDICT_FAULT;
+    etcd_in_auto in;
     struct table_range range;
+    struct etcd_ask *ask;
+    const json_t *create;
 
-    if (!json)
+    if (!etcd_in_open(&in, call, body))
         return VERDICT_FAULT;
-    if (!create)
-        (void)edge_call_fault(
+    if (!(create = etcd_field(in.json, "create_request")))
+        return edge_call_fault(
             call, PROBLEM_NOT_IMPLEMENTED,
             "only create_request is supported; close the connection to cancel a watch");
-    else if (ask && watch_read(&in, create, ask, &range) && etcd_ask_keep(call, &range))
-        verdict = etcd_ask_read(call);
-    etcd_in_close(&in, json);
-    if (verdict != VERDICT_OP)
-        return verdict;
+    ask = etcd_ask_new(call, 0);
+    if (!ask || !watch_read(&in, create, ask, &range) || !etcd_ask_keep(call, &range) ||
+        etcd_ask_read(call) != VERDICT_OP)
+        return VERDICT_FAULT;
     ask->next = watch_next;
     call->slot->is_stream = call->slot->is_mute = true;
-    return verdict;
+    return VERDICT_OP;
 }
 
 /* --- the end */
@@ -317,11 +310,9 @@ void etcd_watch_reply(struct edge_answer *answer, const struct result *result)
         return;
     }
     if (etcd_failure(answer->slot, result, &error)) {
-        content = json_object();
-        edge_json_put(content, "grpc_code", json_integer(14));
-        edge_json_put(content, "http_code", json_integer(503));
-        edge_json_put(content, "message", json_string(etcd_error_text(error)));
-        edge_json_put(content, "http_status", json_string("Service Unavailable"));
+        content = EDGE_JSON({"grpc_code", json_integer(14)}, {"http_code", json_integer(503)},
+                            {"message", json_string(etcd_error_text(error))},
+                            {"http_status", json_string("Service Unavailable")});
         watch_message(answer, "error", content);
     } else {
         content = watch_document(answer, 0);

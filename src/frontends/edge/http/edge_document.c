@@ -87,19 +87,17 @@ static json_t *json_parse(struct edge_call *call, struct slice body)
 
 json_t *edge_json_read(struct edge_call *call, struct slice body)
 {
-    struct buffer text;
+    edge_buffer_auto text = {.max = BATCH_SIZE_MAX};
     json_t *json = NULL;
 
     if (!call->slot || !call->slot->sends_msgpack)
         return json_parse(call, body);
-    buffer_init(&text, BATCH_SIZE_MAX);
     if (edge_msgpack_read(body, &text) == STATUS_OK)
         json = json_parse(call, slice_of(text.data, text.size));
     else
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                               "the body is not MessagePack that maps to JSON: keys must be "
                               "strings, and binary data must be base64 strings");
-    buffer_close(&text);
     return json;
 }
 

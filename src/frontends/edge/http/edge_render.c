@@ -346,7 +346,7 @@ void edge_answer_fault(struct edge_answer *answer, const struct edge_fault *faul
 {
     const struct edge_routes *site = answer->slot->site;
     unsigned status = edge_problem_row(fault->problem)->status;
-    struct buffer body;
+    edge_buffer_auto body = {.max = EDGE_LINE_MAX * 8};
     struct edge_out out;
 
     edge_trace_make(answer->edge, answer->slot); /* a problem always has one */
@@ -358,7 +358,6 @@ void edge_answer_fault(struct edge_answer *answer, const struct edge_fault *faul
         edge_stream_later(answer, fault, result);
         return;
     }
-    buffer_init(&body, EDGE_LINE_MAX * 8);
     edge_out_begin(&out, &body, 1024);
     if (site && site->put_fault)
         status = site->put_fault(&out, fault);
@@ -377,7 +376,6 @@ void edge_answer_fault(struct edge_answer *answer, const struct edge_fault *faul
         edge_answer_body(answer, slice_of(body.data, body.size));
     else
         answer->out.is_full = true;
-    buffer_close(&body);
 }
 
 /* Who counts streams and waiting requests says no more than that there are too many. */

@@ -110,10 +110,9 @@ void edge_stream_id(struct edge_answer *answer, json_t *id)
 void edge_stream_later(struct edge_answer *answer, const struct edge_fault *fault,
                        const struct result *result)
 {
-    struct buffer text;
+    edge_buffer_auto text = {.max = EDGE_LINE_MAX * 8};
     struct edge_out out;
 
-    buffer_init(&text, EDGE_LINE_MAX * 8);
     edge_out_begin(&out, &text, 1024);
     EDGE_PUT(&out, "retry: 1000\n: ");
     edge_put_problem(&out, answer, fault, result);
@@ -125,7 +124,6 @@ void edge_stream_later(struct edge_answer *answer, const struct edge_fault *faul
         answer->out.is_full = true;
     if (!answer->slot->is_http10)
         EDGE_PUT(&answer->out, "0\r\n\r\n");
-    buffer_close(&text);
 }
 
 void edge_stream_beat(struct edge_answer *answer)
@@ -137,7 +135,7 @@ void edge_stream_beat(struct edge_answer *answer)
 void edge_batch_chunk(struct edge_answer *answer, const struct buffer *text, bool is_good)
 {
     size_t comma = answer->slot->part > 1;
-    struct buffer packed;
+    edge_buffer_auto packed = {.max = EDGE_REPLY_MAX};
     json_t *json;
 
     if (!is_good) {
@@ -148,23 +146,20 @@ void edge_batch_chunk(struct edge_answer *answer, const struct buffer *text, boo
         edge_stream_chunk(answer, slice_of(text->data, text->size));
         return;
     }
-    buffer_init(&packed, EDGE_REPLY_MAX);
     json = json_loadb((const char *)text->data + comma, text->size - comma, JSON_ALLOW_NUL, NULL);
     if (edge_msgpack_dump(&packed, json))
         edge_stream_chunk(answer, slice_of(packed.data, packed.size));
     else
         answer->out.is_full = true;
     json_decref(json);
-    buffer_close(&packed);
 }
 
 void edge_batch_fault(struct edge_answer *answer, const struct edge_fault *fault,
                       const struct result *result)
 {
-    struct buffer text;
+    edge_buffer_auto text = {.max = EDGE_LINE_MAX * 8};
     struct edge_out out;
 
-    buffer_init(&text, EDGE_LINE_MAX * 8);
     edge_out_begin(&out, &text, 1024);
     if (answer->slot->part > 1)
         EDGE_PUT(&out, ",");
@@ -174,5 +169,4 @@ void edge_batch_fault(struct edge_answer *answer, const struct edge_fault *fault
     edge_put_problem(&out, answer, fault, result);
     EDGE_PUT(&out, "}");
     edge_batch_chunk(answer, &text, edge_out_end(&out, 0));
-    buffer_close(&text);
 }

@@ -159,11 +159,10 @@ static bool clients_type_is_known(struct resp_call *call, struct slice type)
 
 static enum resp_verdict clients_show(struct resp_call *call, const struct clients_wish *wish)
 {
-    struct buffer text;
+    edge_buffer_auto text = {.max = EDGE_REPLY_MAX};
     struct edge_out out;
     bool is_whole;
 
-    buffer_init(&text, EDGE_REPLY_MAX);
     edge_out_begin(&out, &text, 0);
     for (struct resp *resp = clients_next(call, wish, NULL); resp;
          resp = clients_next(call, wish, resp))
@@ -171,7 +170,6 @@ static enum resp_verdict clients_show(struct resp_call *call, const struct clien
     is_whole = edge_out_end(&out, 0);
     if (is_whole)
         resp_put_bulk(call->out, slice_of(text.data, text.size));
-    buffer_close(&text);
     return is_whole ? RESP_DONE : resp_too_large(call);
 }
 

@@ -141,14 +141,12 @@ static bool group_put_part(const struct resp_call *call, uint32_t first, struct 
     struct txn_part part = {.ns = group->entries[first].ns,
                             .key = blob_slice(group->entries[first].key),
                             .type = UPDATE_EDIT};
-    struct buffer steps;
+    edge_buffer_auto steps = {.max = VALUE_SIZE_MAX};
     bool is_good;
 
-    buffer_init(&steps, VALUE_SIZE_MAX);
     is_good = group_put_steps(group, first, &steps);
     part.then = slice_of(steps.data, steps.size);
     is_good = is_good && txn_part_append(text, &part);
-    buffer_close(&steps);
     return is_good;
 }
 

@@ -394,13 +394,12 @@ static void info_keyspace(struct edge_out *out, const struct edge_config *config
 RESP_RENDER(resp_info)
 {
     const struct edge_config *config = &call->conn->edge->config;
-    struct buffer text;
+    edge_buffer_auto text = {.max = EDGE_REPLY_MAX};
     struct edge_out out;
 
     if (result)
         resp_args(call);
     stats_add_scripts(call->conn->edge);
-    buffer_init(&text, EDGE_REPLY_MAX);
     edge_out_begin(&out, &text, 1024);
     if (info_has(call, "server"))
         info_server(&out, call);
@@ -430,7 +429,6 @@ RESP_RENDER(resp_info)
         info_keyspace(&out, config, result);
     if (edge_out_end(&out, 0))
         resp_put_bulk(call->out, slice_of(text.data, text.size));
-    buffer_close(&text);
     return !text.data && out.is_full ? resp_fault(call, PROBLEM_OVERLOADED, "no memory")
                                      : RESP_DONE;
 }

@@ -413,5 +413,3 @@ const char *resp_notify_text(unsigned notify, char into[NOTIFY_TEXT])
     into[size] = 0;
     return into;
 }
-
-/* --- which keys */

@@ -55,14 +55,10 @@ static bool run_put_part(const struct resp_call *call, struct slice name, struct
 bool resp_run_put_part(struct resp_call *call, const struct resp_run *run,
                        const struct run_key *key, struct buffer *text)
 {
-    struct buffer steps;
-    bool is_good;
+    edge_buffer_auto steps = {.max = VALUE_SIZE_MAX};
 
-    buffer_init(&steps, VALUE_SIZE_MAX);
-    is_good = resp_run_put_key(run, key, &steps) &&
-              run_put_part(call, blob_slice(key->name), slice_of(steps.data, steps.size), text);
-    buffer_close(&steps);
-    return is_good;
+    return resp_run_put_key(run, key, &steps) &&
+           run_put_part(call, blob_slice(key->name), slice_of(steps.data, steps.size), text);
 }
 
 bool resp_run_is_move(const struct resp_call *call, const struct resp_run *run)

@@ -42,14 +42,12 @@ static bool kind_add(struct resp_call *call, struct slice name)
     uint8_t key[KEY_SIZE_MAX];
     const struct slice args[] = {slice_text("type"), keyname_key(name, key)};
     struct txn_part part = {.ns = resp_ns(call->resp), .key = name, .type = UPDATE_EDIT};
-    struct buffer steps;
+    edge_buffer_auto steps = {.max = 2 * KEY_SIZE_MAX};
     bool is_good;
 
-    buffer_init(&steps, 2 * KEY_SIZE_MAX);
     is_good = redis_step_put(&steps, EDIT_CALL, false, args, 2);
     part.then = slice_of(steps.data, steps.size);
     is_good = is_good && txn_part_append(&call->slot->base.text, &part);
-    buffer_close(&steps);
     return is_good;
 }
 
@@ -240,7 +238,7 @@ RESP_RENDER(resp_scanned)
     const struct edge_resp_work *work = &call->slot->resp;
     char number[EDGE_NUMBER_TEXT];
     struct scan_wish wish;
-    struct buffer more;
+    edge_buffer_auto more = {.max = EDGE_REPLY_MAX};
     struct edge_out out;
     bool is_good;
 
@@ -253,7 +251,6 @@ RESP_RENDER(resp_scanned)
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     if (work->step == 0 && (work->number != 0 || call->slot->base.text.size > work->size))
         return RESP_OP;
-    buffer_init(&more, EDGE_REPLY_MAX);
     edge_out_begin(&out, &more, 256);
     is_good = work->step == 0 || !result || kind_hear(call, result, wish.type, &out);
     if (edge_out_end(&out, 0) && is_good) {
@@ -263,7 +260,6 @@ RESP_RENDER(resp_scanned)
         edge_put(call->out, call->slot->base.text.data, work->size);
         edge_put(call->out, more.data, more.size);
     }
-    buffer_close(&more);
     return (is_good && !out.is_full) || !result ? RESP_DONE : resp_refused(call, result);
 }
 

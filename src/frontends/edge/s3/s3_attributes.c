@@ -110,15 +110,11 @@ bool s3_tags_from_xml(struct s3_request *request, const json_t *tagging)
 static bool tags_from_header(struct s3_request *request, struct slice query)
 {
     struct s3_pairs tags = {0};
-    struct buffer text;
-    bool is_valid;
+    edge_buffer_auto text = {.max = SIZE_MAX};
 
-    buffer_init(&text, SIZE_MAX);
-    is_valid = buffer_reserve(&text, query.size + 1) && s3_parse_query(query, &text, &tags)
-                   ? s3_tags_encode(request, &tags)
-                   : s3_fail(request, S3_InvalidTag, "x-amz-tagging is not correctly encoded");
-    buffer_close(&text);
-    return is_valid;
+    return buffer_reserve(&text, query.size + 1) && s3_parse_query(query, &text, &tags)
+               ? s3_tags_encode(request, &tags)
+               : s3_fail(request, S3_InvalidTag, "x-amz-tagging is not correctly encoded");
 }
 
 /* --- from a request */

@@ -41,13 +41,11 @@ bool s3_list_params(struct s3_request *request, const char *limit)
 
 void s3_list_key(struct s3_request *request, struct buffer *out, const char *name, struct slice key)
 {
-    struct buffer encoded;
+    edge_buffer_auto encoded = {.max = SIZE_MAX};
 
-    buffer_init(&encoded, SIZE_MAX);
     if (s3_find(&request->params, "encoding-type"))
         s3_put_encoded(&encoded, key, "/");
     s3_xml_put(out, name, encoded.size > 0 ? s3_slice(&encoded) : key);
-    buffer_close(&encoded);
 }
 
 void s3_list_echo(struct s3_request *request, const char *limit)
