@@ -128,7 +128,7 @@ enum edge_verdict edge_backup_page(struct edge_call *call)
 
     if (edge_query_get(call, "ns", &ns) && !edge_path_ns(call, ns, &call->op->ns))
         return VERDICT_FAULT;
-    if (!edge_query_flag(call, "degraded", &call->op->scan.is_degraded_only) ||
+    if (!edge_query_bool(call, "degraded", &call->op->scan.is_degraded_only) ||
         !edge_query_timeout(call))
         return VERDICT_FAULT;
     if (!edge_backup_partition(call))

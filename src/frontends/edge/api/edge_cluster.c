@@ -76,7 +76,7 @@ static bool edge_cluster_target(struct edge_call *call)
 
 enum edge_verdict edge_cluster_ring(struct edge_call *call)
 {
-    if (!edge_query_flag(call, "verify", &call->slot->is_verbose) || !edge_cluster_target(call) ||
+    if (!edge_query_bool(call, "verify", &call->slot->is_verbose) || !edge_cluster_target(call) ||
         !edge_query_timeout(call))
         return VERDICT_FAULT;
     call->op->kv.is_verify = call->slot->is_verbose;

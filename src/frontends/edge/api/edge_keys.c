@@ -16,7 +16,7 @@ enum edge_verdict edge_keys(struct edge_call *call)
                                                   : KEY_LIST;
     if (method != EDGE_PUT && method != EDGE_DELETE)
         return VERDICT_OP;
-    if (!edge_query_flag(call, "force", &call->op->keys.is_forced))
+    if (!edge_query_bool(call, "force", &call->op->keys.is_forced))
         return VERDICT_FAULT;
     if (!text_hex(call->parts[0], 4, &id))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,

@@ -290,7 +290,7 @@ enum edge_verdict edge_kv_erase(struct edge_call *call)
     struct op *op = call->op;
     struct slice confirm;
 
-    if (!edge_query_flag(call, "await", &op->awaits_job) || !edge_call_ns(call) ||
+    if (!edge_query_bool(call, "await", &op->awaits_job) || !edge_call_ns(call) ||
         !edge_kv_common(call) || !edge_query_prefix(call, &op->erase.prefix) ||
         !edge_key_is_writable(call->edge, op->ns, op->erase.prefix, call->fault))
         return VERDICT_FAULT;

@@ -39,7 +39,7 @@ static enum edge_verdict proxy_change(struct edge_call *call, bool is_on)
 
 enum edge_verdict edge_proxy_put(struct edge_call *call)
 {
-    return edge_query_flag(call, "dry_run", &call->slot->is_dry_run) ? proxy_change(call, true)
+    return edge_query_bool(call, "dry_run", &call->slot->is_dry_run) ? proxy_change(call, true)
                                                                      : VERDICT_FAULT;
 }
 

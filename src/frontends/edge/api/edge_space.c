@@ -20,7 +20,7 @@ enum edge_verdict edge_space_name(struct edge_call *call)
 
 enum edge_verdict edge_space_list(struct edge_call *call)
 {
-    bool is_valid = edge_query_flag(call, "sizes", &call->slot->is_verbose);
+    bool is_valid = edge_query_bool(call, "sizes", &call->slot->is_verbose);
     int consistency = edge_query_choice(call, "consistency", "one quorum");
 
     call->op->space.with_sizes = call->slot->is_verbose;
@@ -32,9 +32,9 @@ enum edge_verdict edge_space_put(struct edge_call *call)
 {
     struct op_space *space = &call->op->space;
 
-    if (!edge_query_flag(call, "move", &space->settings.is_moving) ||
-        !edge_query_flag(call, "dry_run", &space->is_dry_run) ||
-        !edge_query_flag(call, "force", &space->is_forced))
+    if (!edge_query_bool(call, "move", &space->settings.is_moving) ||
+        !edge_query_bool(call, "dry_run", &space->is_dry_run) ||
+        !edge_query_bool(call, "force", &space->is_forced))
         return VERDICT_FAULT;
     call->slot->is_dry_run = space->is_dry_run;
     space->is_patch = call->head->method == EDGE_PATCH;

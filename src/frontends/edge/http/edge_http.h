@@ -205,6 +205,8 @@ int edge_query_choice(struct edge_call *call, const char *name, const char *word
 /* edge_query_flag reads a parameter that is true or false, and false when absent. It returns false
  * for any other value (call->fault). */
 bool edge_query_flag(struct edge_call *call, const char *name, bool *is_true);
+/* edge_query_bool is the same, except that the hint of its fault lists `false` first. */
+bool edge_query_bool(struct edge_call *call, const char *name, bool *is_true);
 /* edge_query_prefix reads the parameter `prefix` as the start of a row name; false: call->fault. */
 bool edge_query_prefix(struct edge_call *call, struct slice *prefix);
 /* edge_query_duration reads a duration between `low` and `high` ms; false: call->fault. Absent

@@ -175,6 +175,14 @@ bool edge_query_flag(struct edge_call *call, const char *name, bool *is_true)
     return choice != -2;
 }
 
+bool edge_query_bool(struct edge_call *call, const char *name, bool *is_true)
+{
+    int choice = edge_query_choice(call, name, "false true");
+
+    *is_true = choice == 1;
+    return choice != -2;
+}
+
 bool edge_query_prefix(struct edge_call *call, struct slice *prefix)
 {
     return !edge_query_get(call, "prefix", prefix) || prefix->size == 0 ||
