@@ -17,7 +17,7 @@
 #include "admin/node_admin_impl.h"
 #include "collections/node_collections_impl.h"
 #include "metadata/node_metadata_impl.h"
-#include "nslock/node_nslock.h"
+#include "nslock/node_nslock_impl.h"
 #include "restore/node_restore_impl.h"
 #include "services/node_service.h"
 #include "node_room.h"
