@@ -445,8 +445,9 @@ struct crdt_mark {
     bool is_fold;
 };
 
-/* crdt_object_is_wide tells whether a row is worth the trouble: more entries than it has owners,
- * some without values, or more than CRDT_TOTALS_MAX totals. */
+/* crdt_object_is_wide returns whether pruning a row is worthwhile: it has more entries than owners,
+ * some without values; an entry without values lists dots; or it has over CRDT_TOTALS_MAX totals.
+ */
 bool crdt_object_is_wide(const struct crdt_object *object, unsigned owners);
 /* crdt_object_marks lists up to `max` marks of a row, actors ascending; returns how many. */
 unsigned crdt_object_marks(const struct crdt_object *object, struct crdt_mark *marks, unsigned max);

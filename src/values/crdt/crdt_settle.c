@@ -32,15 +32,16 @@ static bool settle_is_bare(const struct crdt_entry *entry)
 
 bool crdt_object_is_wide(const struct crdt_object *object, unsigned owners)
 {
-    unsigned bare = 0, totals = 0;
+    unsigned bare = 0, gaps = 0, totals = 0;
 
     if (crdt_order_is_closed(object))
         return false; /* a promise is no part that may go */
     for (unsigned i = 0; i < object->entry_count; i++) {
         bare += settle_is_bare(&object->entries[i]);
+        gaps += settle_is_bare(&object->entries[i]) && object->entries[i].gone_count > 0;
         totals += settle_total(object, &object->entries[i]) != NULL;
     }
-    return (bare > 0 && object->entry_count > owners) || totals > CRDT_TOTALS_MAX;
+    return (bare > 0 && object->entry_count > owners) || gaps > 0 || totals > CRDT_TOTALS_MAX;
 }
 
 unsigned crdt_object_marks(const struct crdt_object *object, struct crdt_mark *marks, unsigned max)

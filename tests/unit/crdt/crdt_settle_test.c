@@ -77,3 +77,20 @@ TEST(test_totals_move_to_another_actor)
     assert_true(crdt_object_settle(&object, marks, count, NULL, room));
     assert_int_equal(object.entry_count, 2);
 }
+
+/* A client's context can discard a dot that a replica has not reached. */
+TEST(test_an_entry_that_only_lists_dots_is_trimmed_in_a_narrow_row)
+{
+    struct crdt_object object;
+    struct crdt_mark marks[8];
+
+    crdt_object_clear(&object);
+    put(&object, 1, 10);
+    put(&object, 2, 20);
+    assert_false(crdt_object_is_wide(&object, 3));
+    object.gone[object.gone_count++] = 15;
+    object.entries[0].gone_count = object.entries[1].gone_first = 1;
+    assert_true(crdt_object_is_wide(&object, 3));
+    assert_int_equal(crdt_object_marks(&object, marks, 8), 1);
+    assert_int_equal(marks[0].stamp, 15);
+}
