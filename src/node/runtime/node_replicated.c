@@ -210,8 +210,8 @@ uint64_t node_replicated_digest(const struct node *node)
 {
     uint64_t sum = 0;
 
-    node_each_hook (node, list, it)
-        sum += (*it)->list->digest ? (*it)->list->digest(node) : 0;
+    each_list (id, list)
+        sum += list->digest ? list->digest(node) : 0;
     return sum;
 }
 
