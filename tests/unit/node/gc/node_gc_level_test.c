@@ -655,10 +655,11 @@ static void expect_after_votes(unsigned votes, bool has_older_disks, bool is_thi
     for (unsigned i = 0; i < (is_third_down ? 2 : votes); i++)
         sync_ballot_set(net->peers[i].node->sync, gc_partition(net, "k0"), &vote);
     for (unsigned i = 3; i < 5; i++) {
-        hand_old(net, i, 0);
         node_lack_all(net->peers[i].node);
         net->peers[i].node->is_outdated = has_older_disks;
     }
+    hand_old(net, 3, 0); /* time passes, so both peers must be in doubt already */
+    hand_old(net, 4, 0);
     if (is_third_down) {
         net_run(net, 30000);
         assert_int_equal(net->traces[TRACE_GC_PURGED], 0);
