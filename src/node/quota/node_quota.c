@@ -135,13 +135,14 @@ static void node_quota_tick(struct node *node)
     node_wake(node, SUBSYSTEM_QUOTAS, node->now + INSTANT_S(1));
     for (uint32_t i = 0; i < quotas->count; i++) {
         struct evictor *evictor = quotas->items[i].evictor;
+        bool is_active = evictor && !node_history_is_set(node, node_evict_ns(evictor)) &&
+                         !node_space_is_moving(node, node_evict_ns(evictor));
 
-        if (!evictor)
-            continue;
-        evictor->has_sum &= evictor->is_active; /* one from before a move has the wrong parts */
         /* Also while this peer counts its rows, because the others evict meanwhile. */
-        evictor->is_active = !node_history_is_set(node, node_evict_ns(evictor)) &&
-                             !node_space_is_moving(node, node_evict_ns(evictor));
+        if (!evictor || evictor->is_active == is_active)
+            continue;
+        evictor->is_active = is_active;
+        node_quota_sum_discard(&quotas->items[i]); /* a move changes the part of each peer */
     }
     if (!node_is_counted(node) || node_move_prepares(node, SUBSYSTEM_QUOTAS))
         return;

@@ -102,8 +102,10 @@ static void sum_divide(struct node *node, uint64_t basis)
 
     quotas->basis = basis;
     memset(quotas->ours, 0, sizeof(quotas->ours));
-    for (uint32_t i = 0; i < quotas->count; i++)
+    for (uint32_t i = 0; i < quotas->count; i++) {
         sum_shift(&quotas->items[i], -quotas->items[i].part);
+        quotas->items[i].is_summed = false; /* the last sum has the old parts */
+    }
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
         if (!sum_speaks(node, p))
             continue;
@@ -150,12 +152,11 @@ static uint64_t sum_basis(const struct node *node, const struct node_quota *quot
     return node->state.quotas->basis + (evicts ? 4 * quota->limit + quota->evictor->policy : 0);
 }
 
-/* Stops eviction until the next sum, at a peer that may have missed a change of the settings. */
-static void sum_discard(struct node_quota *quota)
+void node_quota_sum_discard(struct node_quota *quota)
 {
     if (!quota->evictor)
         return;
-    quota->evictor->has_sum = false;
+    quota->is_summed = quota->evictor->has_sum = false;
     free(quota->told);
     quota->told = NULL;
 }
@@ -211,9 +212,9 @@ void node_quota_sum(struct node *node)
 
     if (basis != quotas->basis)
         sum_divide(node, basis);
-    if (node->is_cut || node->woke >= quotas->sum_at)
+    if (node->is_cut || node->woke >= quotas->sum_at) /* the settings may have changed */
         for (uint32_t i = 0; i < quotas->count; i++)
-            sum_discard(&quotas->items[i]);
+            node_quota_sum_discard(&quotas->items[i]);
     if (node->now < quotas->sum_at)
         return;
     quotas->sum_at = node->now + SUM_US;

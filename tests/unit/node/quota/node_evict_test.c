@@ -269,7 +269,7 @@ TEST(test_a_move_evicts_nothing)
     unsigned left = QUOTA / 1071;
 
     cache_fill(net, 0, left);
-    for (unsigned i = 0; i < 6; i++) {
+    for (unsigned i = 0; i < 24; i++) {
         struct op op = {.kind = OP_SPACE_PUT,
                         .ns = slice_text("n"),
                         .space = {.is_patch = true, .settings.is_moving = true}};
