@@ -4,7 +4,6 @@
 #include "cli_room.h"
 
 #include <stdarg.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #define TEXT_MAX 4096

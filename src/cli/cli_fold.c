@@ -2,8 +2,6 @@
 #include "cli_room.h"
 
 #include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 #include <wchar.h>
 

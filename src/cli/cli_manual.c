@@ -1,7 +1,6 @@
 /* cli_manual.c: gossamer(1), printed from the tables that parse and complete. */
 #include "cli_room.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 

@@ -1,8 +1,6 @@
 /* cli_parse.c: from arguments to a command, its arguments and options; help and did-you-mean. */
 #include "cli_room.h"
-#include "text.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #define DURATION_MAX_MS 604800000ul /* a week, as leases */

@@ -2,9 +2,6 @@
  * terminal ESC gives orders, CR writes over what stands there and U+202E turns a line around. Such
  * characters, and bytes that are no UTF-8, are shown as numbers: \x1B. */
 #include "cli_room.h"
-#include "text.h"
-
-#include <stdio.h>
 
 /* The bytes of the UTF-8 character at `at`, its number in `code`; 0: it is none. */
 static unsigned plain_char(const uint8_t *at, size_t left, uint32_t *code)

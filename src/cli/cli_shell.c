@@ -3,8 +3,6 @@
  * installed script need not change with the commands. */
 #include "cli_room.h"
 
-#include <stdio.h>
-
 /* Bash parts words at : and = of its own accord: they are put together again, and of what is
  * offered only the part behind the last of them may be given to it. */
 static const char bash[] =

@@ -9,7 +9,6 @@
 #include "cli_room.h"
 
 #include <libsmartcols/libsmartcols.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <time.h>

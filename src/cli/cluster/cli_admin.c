@@ -1,9 +1,6 @@
 /* cli_admin.c: commands that change the peer, and the raw request. */
 #include "cli_room.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-
 #define JOINING                                                                                    \
     "not joined yet: the peer is contacting the cluster in the background; `gossamer members` "    \
     "shows whether it succeeds"

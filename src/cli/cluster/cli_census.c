@@ -4,8 +4,6 @@
  * smallest. */
 #include "cli_room.h"
 
-#include <stdio.h>
-
 #include "rows.h"
 
 #define CENSUS_HINT_MAX 8 /* names in a hint */

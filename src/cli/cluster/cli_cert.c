@@ -2,7 +2,6 @@
 #include "cli_cert.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 
 #define CERT_PATH "/v1/certificates"
 #define CERT_FILE_MAX (1u << 20) /* bytes */

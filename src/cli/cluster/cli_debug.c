@@ -1,8 +1,6 @@
 /* cli_debug.c: what one peer is busy with: its hottest keys, and requests that took long. */
 #include "cli_room.h"
 
-#include <stdio.h>
-
 int cli_top(struct cli *cli)
 {
     static const struct cli_column columns[] = {

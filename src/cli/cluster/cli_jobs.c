@@ -1,7 +1,6 @@
 /* cli_jobs.c: long work of the cluster: what moves, how far it is, how long it still takes. */
 #include "cli_room.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 

@@ -2,8 +2,6 @@
  * invites for who has none. */
 #include "cli_room.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 static const struct cli_column member_columns[] = {{"MEMBER", "name", false},

@@ -3,7 +3,6 @@
 #include "cli_room.h"
 
 #include <ctype.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #define COLUMNS_USUAL 8u /* of routes; the others are for -o wide */

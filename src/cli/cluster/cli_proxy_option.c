@@ -3,7 +3,6 @@
 #include "cli_room.h"
 
 #include <sodium.h>
-#include <stdlib.h>
 
 #include "catalog.h"
 

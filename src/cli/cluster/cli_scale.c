@@ -9,10 +9,8 @@
  * does nothing, so the program is run again as long as the instances are not. */
 #include <errno.h>
 #include <spawn.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
-#include <time.h>
 
 #include "cli_room.h"
 

@@ -3,8 +3,6 @@
 #include "cli_room.h"
 #include "cli_service_outage.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #define WAIT_S 5     /* of one question for changes; below the usual --timeout */

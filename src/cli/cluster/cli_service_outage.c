@@ -1,7 +1,6 @@
 /* cli_service_outage.c: warns when a command leaves a service without instances. */
 #include "cli_service_outage.h"
 
-#include <stdio.h>
 #include <strings.h>
 
 #include "cli_room.h"

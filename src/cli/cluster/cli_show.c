@@ -1,10 +1,7 @@
 /* cli_show.c: what the cluster looks like. With -o json the answer is shown as it came. */
 #include "cli_room.h"
-#include "text.h"
 
-#include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 static const struct cli_column peer_columns[] = {

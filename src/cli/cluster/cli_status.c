@@ -1,5 +1,4 @@
 /* cli_status.c: `gossamer status` summarizes the state of the cluster. */
-#include "cli_room.h"
 
 #include <time.h>
 

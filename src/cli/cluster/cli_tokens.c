@@ -2,8 +2,6 @@
  * script can keep it. */
 #include "cli_room.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 static const struct cli_column token_columns[] = {{"ID", "id", false},

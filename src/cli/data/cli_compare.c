@@ -7,7 +7,6 @@
  *        tea      tea         tea  | tea
  */
 #include "cli_siblings.h"
-#include "text.h"
 
 #include <stdlib.h>
 

@@ -2,7 +2,6 @@
  * one update as JSON; what a key holds is shown as plain text, or as the body of the API. */
 #include "cli_room.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 /* /v1/crdt/NS/KEY, a query behind it. */

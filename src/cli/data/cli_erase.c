@@ -2,7 +2,6 @@
  * is the peer's: it goes on when the tool is interrupted. */
 #include "cli_room.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -1,7 +1,6 @@
 /* cli_kv.c: one key: get, put, delete; and lists of keys. */
 #include "cli_room.h"
 
-#include <stdio.h>
 #include <unistd.h>
 
 #define LOOK_MS 2000 /* that a look before a write may take */

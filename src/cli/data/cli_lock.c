@@ -8,7 +8,6 @@
  * and found again by the Idempotency-Key. */
 #include "cli_lock.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
 #include <time.h>

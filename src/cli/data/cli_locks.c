@@ -2,7 +2,6 @@
 #include "cli_lock.h"
 
 #include <signal.h>
-#include <stdio.h>
 #include <time.h>
 
 #define WATCH_MS 60000 /* that one request of an observer waits */

@@ -1,10 +1,7 @@
 /* cli_rollback.c: previews a rollback, starts it and follows its job. The peer does the work, so it
  * continues if the tool is interrupted. */
 #include "cli_room.h"
-#include "text.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>

@@ -3,7 +3,6 @@
  * that comes meanwhile is no part of their context and stays. */
 #include "cli_siblings.h"
 
-#include <stdio.h>
 #include <unistd.h>
 
 /* Reads the values of the key. CLI_DONE with none when there is one value, or none at all. */

@@ -1,9 +1,6 @@
 /* cli_space.c: settings of namespaces. `set` changes those that it names, and keeps the rest. */
 #include "cli_room.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-
 #define NUMBER_MAX 1000000000000000ul /* of a quota: a petabyte */
 
 static const struct cli_column space_columns[] = {

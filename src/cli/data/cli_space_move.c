@@ -1,6 +1,5 @@
 /* cli_space_move.c: `gossamer namespaces move` starts a change of placement, and waits for its end.
  * The peers move the keys by themselves, so the command can be interrupted and repeated. */
-#include <time.h>
 
 #include "cli_room.h"
 #include "transfer/cli_backup.h"

@@ -2,7 +2,6 @@
  * stream ends or falls silent, it resumes at the next address, and retries once a second. */
 #include "cli_room.h"
 
-#include <stdio.h>
 #include <unistd.h>
 
 #define QUIET_S 25L /* a live watch sends a line every 10 seconds */

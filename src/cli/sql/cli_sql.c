@@ -2,7 +2,6 @@
  * fails midway, the array of `-o json` stays open, so that no parser accepts it. */
 #include "cli_sql.h"
 
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "transfer/cli_import.h"

@@ -4,10 +4,8 @@
 #include "cli_backup.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <time.h>
 
 #include "cli_destination.h"
 #include "cli_s3.h"

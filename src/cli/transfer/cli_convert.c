@@ -4,9 +4,7 @@
  * changed in the new namespace meanwhile stays. The old one stays as it is. */
 #include "cli_backup.h"
 
-#include <pthread.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 #define BODY_MAX (8u << 20) /* bytes of a change, as a peer takes it */

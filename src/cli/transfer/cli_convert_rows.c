@@ -2,11 +2,8 @@
  * hides Consul's flags and limits the size of a value. This reads the rows of the source as a
  * backup does, and restores the selected ones into the target. The restore leaves existing keys
  * alone. */
-#include <time.h>
 
 #include "cli_backup.h"
-#include "crdt.h"
-#include "files.h"
 #include "keyname.h"
 #include "rows.h"
 

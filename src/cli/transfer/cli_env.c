@@ -8,7 +8,6 @@
 #include "cli_import.h"
 
 #include <ctype.h>
-#include <stdio.h>
 
 #define ENV_HINT "each line must be NAME=value or a comment; for other files, specify --format"
 

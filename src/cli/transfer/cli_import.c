@@ -5,7 +5,6 @@
  * connection any more the import ends. */
 #include "cli_import.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #define IMPORT_TRANSFERS_MAX 256

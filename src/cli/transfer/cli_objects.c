@@ -12,9 +12,6 @@
  * without spaces. In an object of only a key and a value, "key_b64" and "value_b64" hold bytes. */
 #include "cli_import.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-
 #include "jsonscan.h"
 
 #define WRAPPER_DEPTH 3 /* levels of objects that are searched for an array of records */

@@ -1,7 +1,6 @@
 /* cli_preview.c: the output of `kv import --dry-run`. */
 #include "cli_import.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #define PREVIEW_ROWS 10

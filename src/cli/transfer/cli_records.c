@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "jsonscan.h"
-#include "text.h"
 
 #define PACKAGE "Package: "
 #define CHUNK_SIZE (256u << 10) /* bytes; what is longer has a chunk of its own */

@@ -2,8 +2,6 @@
  * sets the namespaces' settings, and feeds the rows to the flow of backup.h. */
 #include "cli_backup.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 #include <sys/random.h>
 

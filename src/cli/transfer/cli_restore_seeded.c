@@ -1,9 +1,7 @@
 /* cli_restore_seeded.c: finds the rows of an archive that depend on the hash seed of their cluster,
  * and warns if they are restored into another one. A backup does not contain that secret. */
-#include <time.h>
 
 #include "cli_backup.h"
-#include "crdt.h"
 #include "date.h"
 #include "rows.h"
 

@@ -10,7 +10,6 @@
  * send all of `settings` to the peer, and older peers refuse unknown settings. */
 #include "cli_backup.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #define SPACE_DEFAULT "_default"

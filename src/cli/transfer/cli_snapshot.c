@@ -2,7 +2,6 @@
  * renews its lease, because the main thread may block on a slow destination. That thread also
  * receives the signals that would end the program, and closes the snapshot first. */
 #include <sodium.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "cli_backup.h"

@@ -12,8 +12,6 @@
 #include "cli_import.h"
 
 #include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <strings.h>
 
 #include "bounds.h"

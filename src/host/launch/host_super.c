@@ -20,7 +20,6 @@
 #include <unistd.h>
 
 #include "host_peers.h"
-#include "host_setup.h"
 #include "host_setup_check.h"
 #include "host_shared.h"
 #include "os/host_clock.h"

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "hash.h"
-#include "host_bind.h"
 #include "host_socket.h"
 #include "host_tls.h"
 #include "os/host_clock.h"

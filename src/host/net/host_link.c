@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "bytes.h"
-#include "core/host_room.h"
 #include "ensure.h"
 #include "hash.h"
 #include "host_link.h"

@@ -8,7 +8,6 @@
 
 #include <linux/errqueue.h>
 
-#include "core/host_room.h"
 #include "host_socket.h"
 #include "host_udp.h"
 #include "os/host_sys.h"

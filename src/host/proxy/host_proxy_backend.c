@@ -6,7 +6,6 @@
  *
  * No byte of a request is sent before the certificate is verified, so after a failed handshake any
  * request can be retried at another instance. */
-#include "host_backend.h"
 
 #include <errno.h>
 #include <sys/socket.h>

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "hash.h"
 #include "host_proxy.h"
 #include "net/host_conn.h"
 #include "net/host_reach.h"

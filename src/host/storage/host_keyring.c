@@ -1,6 +1,5 @@
 #include "host_keyring.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "bytes.h"
 #include "ensure.h"
 
 #define BYTES_FIRST 4096u /* bytes of the first allocation for a page: many keys fit */

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "bytes.h"
 #include "ensure.h"
 #include "host_commit.h"
 #include "host_pool.h"

@@ -17,7 +17,6 @@
  * with a hello of an unknown key costs us a key agreement. */
 #include "seal_impl.h"
 #include "ensure.h"
-#include "hash.h"
 #include <sodium.h>
 
 #define MAGIC 0xC0u /* high half of the first byte */

@@ -27,11 +27,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "bytes.h"
 #include "ensure.h"
 #include "hash.h"
 #include "place_private.h"
-#include "prefix.h"
 #include "bisect.h"
 
 enum place_set { PLACE_BASE, PLACE_TARGET };

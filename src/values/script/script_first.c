@@ -2,7 +2,6 @@
  *
  *   #!lua flags=no-writes,allow-stale */
 #include "script_room.h"
-#include "hash.h"
 
 static struct slice first_word(struct slice *line)
 {

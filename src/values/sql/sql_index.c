@@ -2,7 +2,6 @@
  * must not change. Different values may share a hash, because every candidate is read and checked.
  */
 #include "hash.h"
-#include "redis.h"
 #include "sql_private.h"
 
 #define NUMBER_SIZE_MAX 400u

@@ -9,7 +9,6 @@
 #include "redis.h"
 #include "sql_private.h"
 #include "txn.h"
-#include "text.h"
 
 #define DATE_SIZE 23u
 #define DOUBLE_DIGITS 17u
