@@ -144,6 +144,8 @@ typedef unsigned __int128 cli_option_set; /* one bit for each option */
 _Static_assert(OPTION_COUNT <= 128, "cli_option_set has one bit for each option");
 
 struct cli;
+/* Runs a command, and returns its exit code. */
+typedef int cli_handler(struct cli *cli);
 struct cli_command {
     const char *words;     /* "kv get" */
     const char *arguments; /* "NS/KEY" */
@@ -151,7 +153,7 @@ struct cli_command {
     const char *example;
     cli_option_set options; /* OPTION() bits beside the common ones */
     unsigned arguments_min, arguments_max;
-    int (*run)(struct cli *cli);
+    cli_handler *run;
 };
 
 struct cli_option_row {
@@ -641,114 +643,35 @@ struct cli_scale {
 /* cli_scale_wanted tells how many instances there shall be; `load` in per cent, -1: not known. */
 unsigned cli_scale_wanted(struct cli_scale *scale, unsigned instances, long load);
 
-/* --- commands */
-int cli_help_show(struct cli *cli);
-int cli_completion(struct cli *cli);
-int cli_conflicts(struct cli *cli);
-int cli_redis_copy(struct cli *cli);
-int cli_doctor(struct cli *cli);
-int cli_resolve(struct cli *cli);
-int cli_edit(struct cli *cli);
-int cli_ui(struct cli *cli);
-int cli_members(struct cli *cli);
-int cli_rtt(struct cli *cli);
-int cli_status(struct cli *cli);
-int cli_health(struct cli *cli);
-int cli_version(struct cli *cli);
-int cli_ring_lookup(struct cli *cli);
-int cli_ring_show(struct cli *cli);
-int cli_events(struct cli *cli);
-int cli_top(struct cli *cli);
-int cli_trace(struct cli *cli);
-int cli_config_show(struct cli *cli);
-int cli_overlay_lookup(struct cli *cli);
-int cli_kv_get(struct cli *cli);
-int cli_kv_put(struct cli *cli);
-int cli_rollback(struct cli *cli);
-int cli_kv_del(struct cli *cli);
-int cli_kv_erase(struct cli *cli);
-int cli_kv_ls(struct cli *cli);
-int cli_kv_import(struct cli *cli);
-int cli_history(struct cli *cli);
-int cli_purge(struct cli *cli);
-int cli_crdt_get(struct cli *cli);
-int cli_crdt_incr(struct cli *cli);
-int cli_crdt_sadd(struct cli *cli);
-int cli_crdt_srem(struct cli *cli);
-int cli_crdt_hset(struct cli *cli);
-int cli_crdt_hdel(struct cli *cli);
-int cli_crdt_flag(struct cli *cli);
-int cli_crdt_set(struct cli *cli);
-int cli_crdt_observe(struct cli *cli);
-int cli_crdt_del(struct cli *cli);
-int cli_backup(struct cli *cli);
-int cli_restore(struct cli *cli);
-int cli_space_list(struct cli *cli);
-int cli_space_show(struct cli *cli);
-int cli_space_set(struct cli *cli);
-int cli_space_del(struct cli *cli);
-int cli_space_move(struct cli *cli);
-int cli_space_convert(struct cli *cli);
-int cli_leave(struct cli *cli);
-int cli_forget(struct cli *cli);
-int cli_jobs(struct cli *cli);
-int cli_jobs_pause(struct cli *cli);
-int cli_jobs_resume(struct cli *cli);
-int cli_jobs_cancel(struct cli *cli);
-int cli_keys_list(struct cli *cli);
-int cli_keys_add(struct cli *cli);
-int cli_keys_use(struct cli *cli);
-int cli_keys_remove(struct cli *cli);
-int cli_invite(struct cli *cli);
-int cli_tokens_list(struct cli *cli);
-int cli_tokens_add(struct cli *cli);
-int cli_tokens_revoke(struct cli *cli);
-int cli_cert_list(struct cli *cli);
-int cli_cert_add(struct cli *cli);
-int cli_cert_remove(struct cli *cli);
-int cli_audit(struct cli *cli);
-int cli_weight(struct cli *cli);
-int cli_ring_preview(struct cli *cli);
-int cli_drain(struct cli *cli);
-int cli_rejoin(struct cli *cli);
-int cli_config_reload(struct cli *cli);
-int cli_log_level(struct cli *cli);
-int cli_undrain(struct cli *cli);
-int cli_join(struct cli *cli);
-int cli_block(struct cli *cli);
-int cli_unblock(struct cli *cli);
-int cli_curl(struct cli *cli);
-int cli_watch(struct cli *cli);
-int cli_services(struct cli *cli);
-int cli_service_add(struct cli *cli);
-int cli_service_remove(struct cli *cli);
-int cli_service_drain(struct cli *cli);
-int cli_service_resume(struct cli *cli);
-int cli_service_hold(struct cli *cli);
-int cli_service_beat(struct cli *cli);
-int cli_service_load(struct cli *cli);
-int cli_service_scale(struct cli *cli);
-int cli_routes(struct cli *cli);
-int cli_route_add(struct cli *cli);
-int cli_route_remove(struct cli *cli);
-int cli_apply(struct cli *cli);
-int cli_sql(struct cli *cli);
-int cli_export(struct cli *cli);
-int cli_index_add(struct cli *cli);
-int cli_index_list(struct cli *cli);
-int cli_index_remove(struct cli *cli);
-int cli_file_put(struct cli *cli);
-int cli_file_get(struct cli *cli);
-int cli_file_ls(struct cli *cli);
-int cli_file_rm(struct cli *cli);
-int cli_file_sync(struct cli *cli);
-int cli_site_deploy(struct cli *cli);
-int cli_site_rollback(struct cli *cli);
-int cli_site_ls(struct cli *cli);
-int cli_site_rm(struct cli *cli);
-int cli_s3_key_add(struct cli *cli);
-int cli_s3_key_list(struct cli *cli);
-int cli_s3_key_remove(struct cli *cli);
+/* --- commands, by the folder that defines them */
+
+cli_handler cli_help_show, cli_completion;
+/* apply/ */
+cli_handler cli_apply;
+/* cluster/ */
+cli_handler cli_leave, cli_rejoin, cli_drain, cli_undrain, cli_join, cli_block, cli_unblock,
+    cli_config_reload, cli_log_level, cli_curl, cli_audit, cli_cert_list, cli_cert_add,
+    cli_cert_remove, cli_top, cli_trace, cli_doctor, cli_forget, cli_jobs, cli_jobs_pause,
+    cli_jobs_resume, cli_jobs_cancel, cli_weight, cli_ring_preview, cli_keys_list, cli_keys_add,
+    cli_keys_use, cli_keys_remove, cli_invite, cli_routes, cli_route_add, cli_route_remove, cli_rtt,
+    cli_service_scale, cli_service_load, cli_services, cli_service_remove, cli_service_drain,
+    cli_service_resume, cli_service_hold, cli_service_beat, cli_service_add, cli_members,
+    cli_health, cli_version, cli_ring_lookup, cli_ring_show, cli_overlay_lookup, cli_events,
+    cli_config_show, cli_status, cli_tokens_list, cli_tokens_add, cli_tokens_revoke, cli_ui;
+/* data/ */
+cli_handler cli_conflicts, cli_crdt_get, cli_crdt_incr, cli_crdt_sadd, cli_crdt_srem, cli_crdt_hset,
+    cli_crdt_hdel, cli_crdt_flag, cli_crdt_set, cli_crdt_observe, cli_crdt_del, cli_edit,
+    cli_kv_erase, cli_history, cli_purge, cli_kv_get, cli_kv_put, cli_kv_del, cli_kv_ls,
+    cli_rollback, cli_resolve, cli_space_list, cli_space_show, cli_space_del, cli_space_set,
+    cli_space_move, cli_watch;
+/* files/ */
+cli_handler cli_file_put, cli_file_get, cli_file_ls, cli_file_rm, cli_file_sync, cli_s3_key_add,
+    cli_s3_key_list, cli_s3_key_remove, cli_site_deploy, cli_site_rollback, cli_site_ls,
+    cli_site_rm;
+/* sql/ */
+cli_handler cli_export, cli_index_add, cli_index_list, cli_index_remove, cli_sql;
+/* transfer/ */
+cli_handler cli_backup, cli_space_convert, cli_kv_import, cli_redis_copy, cli_restore;
 
 /* --- files and progress */
 
