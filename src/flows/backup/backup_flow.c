@@ -4,16 +4,10 @@
 
 #include "backup_impl.h"
 
-/* backup_is_waiting returns whether the flow has an op or has failed. */
-static bool backup_is_waiting(const struct backup_flow *flow)
-{
-    return flow->handle || flow->outcome != BACKUP_OK;
-}
-
 bool backup_run(struct backup_flow *flow, void (*work)(struct backup_flow *flow))
 {
     flow->work = work;
-    while (flow->work && !backup_is_waiting(flow))
+    while (flow->work && !flow->handle && flow->outcome == BACKUP_OK)
         flow->work(flow);
     return flow->handle && flow->outcome == BACKUP_OK;
 }

@@ -51,11 +51,6 @@ static inline void backup_buffer_open(struct buffer *buffer)
     buffer_init(buffer, SIZE_MAX);
 }
 
-static inline struct slice backup_bytes(const struct buffer *buffer)
-{
-    return slice_of(buffer->data, buffer->size);
-}
-
 /* --- running a flow (backup_flow.c). A failed allocation sets the outcome BACKUP_NO_MEMORY. */
 
 typedef void backup_handler(struct backup_flow *flow, const struct result *result);

@@ -101,7 +101,7 @@ static void request_send(struct backup_restore *restore)
 {
     struct op op = {.kind = OP_RESTORE};
 
-    op.restore.rows = backup_bytes(&restore->request);
+    op.restore.rows = buffer_slice(&restore->request);
     op.restore.replace_id = restore->is_replacing ? restore->number : 0;
     restore->is_sending = true;
     backup_ask(&restore->base, &op, request_take_result);
@@ -224,7 +224,7 @@ static bool block_step(struct backup_restore *restore)
         return false;
     case BLOCK_VALUES_SENT:
         restore->block.written = written;
-        restore->block.in = reader_over(backup_bytes(&restore->block.deletions));
+        restore->block.in = reader_over(buffer_slice(&restore->block.deletions));
         restore->block.pass = BLOCK_DELETIONS;
         return false;
     case BLOCK_SENT:
@@ -243,7 +243,7 @@ static void restore_next_stage(struct backup_restore *restore)
         block_start(restore, restore->waiting);
     } else if (restore->stage == RESTORE_FIRST_CHECK) {
         restore->stage = RESTORE_MANIFESTS;
-        block_start(restore, backup_bytes(&restore->files.manifests));
+        block_start(restore, buffer_slice(&restore->files.manifests));
     } else if (restore->stage == RESTORE_MANIFESTS) {
         restore->stage = RESTORE_LAST_CHECK;
         backup_check_start(restore);
@@ -270,7 +270,7 @@ bool backup_restore_send(struct backup_restore *restore, struct slice block)
     if (restore->stage == RESTORE_SURVEY) {
         restore->stage = RESTORE_MARKERS;
         restore->waiting = block;
-        block = backup_bytes(&restore->markers);
+        block = buffer_slice(&restore->markers);
     }
     block_start(restore, block);
     return backup_run(&restore->base, restore_work);

@@ -5,7 +5,7 @@
 
 void backup_hidden_survey(struct backup_restore *restore, const struct row *row)
 {
-    struct slice last = backup_bytes(&restore->hidden.last);
+    struct slice last = buffer_slice(&restore->hidden.last);
     uint8_t buffer[FULL_NAME_MAX], *shown = NULL;
     struct slice name = backup_full_name(row->ns, row->name, buffer);
     size_t path = backup_row_key(name).size + 1, at = 0;

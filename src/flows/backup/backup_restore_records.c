@@ -27,7 +27,7 @@ static void records_append(struct backup_restore *restore, struct buffer *rows, 
 void backup_records_upload(struct backup_restore *restore, const struct row *manifest)
 {
     records_append(restore, &restore->records.outbox, false, manifest);
-    backup_copy(&restore->base, &restore->records.uploads, backup_bytes(&restore->records.outbox));
+    backup_copy(&restore->base, &restore->records.uploads, buffer_slice(&restore->records.outbox));
 }
 
 /* A garbage record could be collected before the file is overwritten, so it is written only
@@ -40,7 +40,7 @@ void backup_records_displace(struct backup_restore *restore, const struct row *m
 
 void backup_records_release(struct backup_restore *restore)
 {
-    backup_copy(&restore->base, &restore->records.outbox, backup_bytes(&restore->records.garbage));
+    backup_copy(&restore->base, &restore->records.outbox, buffer_slice(&restore->records.garbage));
     restore->records.garbage.size = 0;
 }
 
@@ -53,7 +53,7 @@ void backup_records_renew(struct backup_restore *restore, bool is_forced)
         return;
     restore->records.renewed_ms = now_ms;
     restore->records.is_probe = restore->records.uploads.size > 0;
-    backup_copy(&restore->base, &restore->records.outbox, backup_bytes(&restore->records.uploads));
+    backup_copy(&restore->base, &restore->records.outbox, buffer_slice(&restore->records.uploads));
 }
 
 /* A renewal sends the outbox twice: as a probe, and then to replace the records. */

@@ -37,7 +37,7 @@ bool backup_rows_append(struct buffer *rows, const struct row *row)
 
 struct row backup_row_at(const struct buffer *rows, size_t at)
 {
-    struct reader in = reader_over(backup_bytes(rows));
+    struct reader in = reader_over(buffer_slice(rows));
     struct row row;
 
     in.at = at;

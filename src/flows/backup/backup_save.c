@@ -7,7 +7,7 @@
 static void save_flush(struct backup_save *save)
 {
     if (save->base.outcome == BACKUP_OK && save->block.size > 0 &&
-        !save->put(save->base.flow.context, backup_bytes(&save->block)))
+        !save->put(save->base.flow.context, buffer_slice(&save->block)))
         save->base.outcome = BACKUP_NOT_WRITTEN;
     save->block.size = 0;
 }
@@ -52,7 +52,7 @@ static void save_ask_page(struct backup_save *save)
     struct op op = {.kind = OP_SCAN, .ns = save->ns, .at = save->snapshot};
 
     op.scan.partition = save->partition;
-    op.scan.after = backup_bytes(&save->after);
+    op.scan.after = buffer_slice(&save->after);
     op.scan.is_onward = true;
     op.scan.is_backup = save->snapshot != 0;
     backup_ask(&save->base, &op, save_take_page);

@@ -89,7 +89,7 @@ static struct acme_action order_write(struct acme *acme, const char *key, const 
     fits = text && buffer_append(&acme->bytes, text, strlen(text));
     free(text);
     acme->base.is_done = false;
-    return fits && certs_swap(&acme->base, order_stored, key, cert_bytes(&acme->bytes), etag)
+    return fits && certs_swap(&acme->base, order_stored, key, buffer_slice(&acme->bytes), etag)
                ? order_run(acme, then)
                : acme_end(acme);
 }
@@ -227,7 +227,7 @@ static struct acme_action order_finished(struct acme *acme)
 static const char *order_take_chain(struct acme *acme, struct slice key, struct cert_facts *facts)
 {
     const struct certs *certs = acme->base.certs;
-    const char *error = certs->config.crypto.inspect(cert_bytes(&acme->body), key, facts);
+    const char *error = certs->config.crypto.inspect(buffer_slice(&acme->body), key, facts);
     unsigned i = 0;
     json_t *record;
 
@@ -257,7 +257,7 @@ static struct acme_action order_downloaded(struct acme *acme)
     struct buffer key;
     const char *error =
         certs_open(acme->base.certs, cert_text(acme_order(acme), "key"), &key) && facts
-            ? order_take_chain(acme, cert_bytes(&key), facts)
+            ? order_take_chain(acme, buffer_slice(&key), facts)
             : "its private key cannot be decrypted";
 
     certs_wipe(&key);
@@ -271,8 +271,8 @@ static struct acme_action order_finalize(struct acme *acme)
     const struct certs *certs = acme->base.certs;
     struct buffer key, der = {.max = CERT_KEY_MAX};
     json_t *payload = certs_open(certs, cert_text(acme_order(acme), "key"), &key) &&
-                              certs->config.crypto.request(cert_bytes(&key), acme->name, &der)
-                          ? json_pack("{s:o}", "csr", certs_base64(cert_bytes(&der)))
+                              certs->config.crypto.request(buffer_slice(&key), acme->name, &der)
+                          ? json_pack("{s:o}", "csr", certs_base64(buffer_slice(&der)))
                           : NULL;
 
     certs_wipe(&key);
@@ -316,7 +316,7 @@ static struct acme_action order_created(struct acme *acme)
     const struct certs *certs = acme->base.certs;
     struct buffer key = {.max = CERT_KEY_MAX};
     json_t *sealed =
-        certs->config.crypto.new_key(&key) ? certs_seal(certs, cert_bytes(&key)) : NULL;
+        certs->config.crypto.new_key(&key) ? certs_seal(certs, buffer_slice(&key)) : NULL;
 
     certs_wipe(&key);
     cert_set(acme_order(acme), "key", sealed);
@@ -381,10 +381,10 @@ static struct acme_action order_create_account(struct acme *acme)
 {
     const struct certs *certs = acme->base.certs;
     struct buffer key = {.max = CERT_KEY_MAX};
-    json_t *jwk = certs->config.crypto.new_key(&key) ? acme_jwk(certs, cert_bytes(&key)) : NULL;
+    json_t *jwk = certs->config.crypto.new_key(&key) ? acme_jwk(certs, buffer_slice(&key)) : NULL;
 
     acme->account =
-        jwk ? json_pack("{s:o, s:o, s:o, s:o}", "key", certs_seal(certs, cert_bytes(&key)),
+        jwk ? json_pack("{s:o, s:o, s:o, s:o}", "key", certs_seal(certs, buffer_slice(&key)),
                         "thumbprint", acme_digest(jwk), "jwk", jwk, "created", acme_time(acme, 0))
             : NULL;
     certs_wipe(&key);

@@ -127,7 +127,7 @@ static json_t *renewal_url(const struct acme *acme, const char *base)
     struct buffer key;
 
     if (certs_open(certs, cert_text(acme->record, "key"), &key) && facts &&
-        !certs->config.crypto.inspect(chain, cert_bytes(&key), facts) &&
+        !certs->config.crypto.inspect(chain, buffer_slice(&key), facts) &&
         facts->issuer_key_size > 0 && facts->serial_size > 0) {
         json_t *issuer = certs_base64(slice_of(facts->issuer_key, facts->issuer_key_size));
         json_t *serial = certs_base64(slice_of(facts->serial, facts->serial_size));

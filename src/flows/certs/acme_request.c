@@ -138,12 +138,12 @@ static struct acme_action request_send(struct acme *acme)
         return request_http(acme, cert_text(acme->directory, "newNonce"), SLICE_NONE,
                             request_got_nonce);
     is_signed = certs_open(acme->base.certs, cert_text(acme->account, "key"), &key) &&
-                request_sign(acme, cert_bytes(&key));
+                request_sign(acme, buffer_slice(&key));
     certs_wipe(&key);
     acme->nonce.size = 0;
     if (!is_signed)
         return acme_fail(acme, ACME_TRANSIENT, "cannot sign with the key of the ACME account");
-    return request_http(acme, json_string_value(acme->url), cert_bytes(&acme->bytes),
+    return request_http(acme, json_string_value(acme->url), buffer_slice(&acme->bytes),
                         acme->on_reply);
 }
 

@@ -119,11 +119,6 @@ static inline void cert_set(json_t *object, const char *field, json_t *value)
     (void)json_object_set_new(object, field, value);
 }
 
-static inline struct slice cert_bytes(const struct buffer *buffer)
-{
-    return slice_of(buffer->data, buffer->size);
-}
-
 /* --- certs_secret.c */
 
 /* Returns bytes as a JSON string in base64url. */

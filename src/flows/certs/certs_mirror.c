@@ -126,7 +126,7 @@ static void mirror_serve(struct certs *certs, struct cert_entry *entry)
     if (mirror_hash(chain) != entry->served &&
         (!chain[0] || certs_open(certs, cert_text(entry->record, "key"), &key))) {
         certs->config.serve(certs->config.context, certs_name(entry), slice_text(chain),
-                            cert_bytes(&key));
+                            buffer_slice(&key));
         entry->served = mirror_hash(chain);
         if (!entry->served)
             certs_log(certs, false, "the certificate of %s has been removed", certs_name(entry));

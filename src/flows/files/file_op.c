@@ -203,10 +203,9 @@ bool file_steps_are_own(struct slice steps)
 
 bool file_txn(struct file_flow *flow, flow_step *step, const struct change *changes, size_t count)
 {
-    struct buffer request, steps;
+    struct buffer request = {.max = SIZE_MAX}; /* the changes may point into flow->request */
+    struct buffer steps = {.max = SIZE_MAX};
 
-    buffer_init(&request, SIZE_MAX); /* the changes may point into flow->request */
-    buffer_init(&steps, SIZE_MAX);
     for (const struct change *change = changes; change < changes + count; change++) {
         struct writer out = buffer_writer(&steps, STEPS_MAX * EDIT_STEP_SIZE + change->meta.size +
                                                       change->value.size);

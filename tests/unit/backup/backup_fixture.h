@@ -109,7 +109,7 @@ static inline struct result scan_result(const struct op *op, const struct buffer
 {
     static struct result_item items[16];
     struct result result = {.kind = OP_SCAN, .scan.items = items};
-    struct reader in = reader_over(backup_bytes(rows));
+    struct reader in = reader_over(buffer_slice(rows));
 
     for (struct row row; row_read(&in, &row) == STATUS_OK;)
         if (!op->scan.is_single_row || slice_equal(row.name, op->key))

@@ -49,12 +49,12 @@ static const char *restored(void)
 {
     static char text[200];
     struct writer out = writer_over(memset(text, 0, sizeof text), sizeof text - 1);
-    struct reader in = reader_over(backup_bytes(&archived));
+    struct reader in = reader_over(buffer_slice(&archived));
 
     backup_restore_open(&restore);
     for (struct row row; row_read(&in, &row) == STATUS_OK;)
         (void)backup_restore_survey(&restore, &row);
-    drive(backup_restore_send(&restore, backup_bytes(&archived)), &out);
+    drive(backup_restore_send(&restore, buffer_slice(&archived)), &out);
     drive(backup_restore_finish(&restore), &out);
     backup_restore_close(&restore);
     buffer_close(&archived);

@@ -54,7 +54,7 @@ TEST(test_a_restarted_peer_repairs_a_data_key_whose_cluster_key_is_gone)
     new = certs_wrap_key(restarted);
     assert_true(certs_unwrap_key(joiner, new));
     assert_true(certs_open(joiner, json_string_value(sealed), &plain));
-    assert_true(slice_equal(cert_bytes(&plain), slice_text("private")));
+    assert_true(slice_equal(buffer_slice(&plain), slice_text("private")));
     certs_wipe(&plain);
     json_decref(old);
     json_decref(new);
