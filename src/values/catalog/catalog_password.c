@@ -7,6 +7,7 @@
 #include <sodium.h>
 
 #include "catalog.h"
+#include "text.h"
 
 #define MEMORY_MIN_KIB 8u
 #define MEMORY_MAX_KIB 65536u
@@ -25,16 +26,12 @@ static bool password_skip(struct slice *text, const char *prefix)
     return true;
 }
 
-/* Reads up to six digits. Returns 0 if there are none. */
+/* Reads a number. Returns 0 unless it has one to six digits. */
 static uint32_t password_number(struct slice *text)
 {
-    uint32_t number = 0;
+    uint64_t number;
 
-    for (unsigned i = 0; i < 6 && text->size > 0 && *text->data >= '0' && *text->data <= '9'; i++) {
-        number = number * 10 + (uint32_t)(*text->data - '0');
-        *text = slice_of(text->data + 1, text->size - 1);
-    }
-    return number;
+    return text_take_digits(text, &number) <= 6 ? (uint32_t)number : 0;
 }
 
 /* Decodes exactly `size` bytes of unpadded base64. */

@@ -202,10 +202,8 @@ bool service_has_check(struct slice checks, struct slice id)
 
 void service_meta_write(const char *name, struct slice value, struct writer *out)
 {
-    write_u8(out, (uint8_t)strlen(name));
-    write_bytes(out, name, strlen(name));
-    write_u16(out, (uint16_t)value.size);
-    write_slice(out, value);
+    write_text(out, slice_text(name));
+    write_list(out, value);
 }
 
 bool service_has_tag(const struct service *service, struct slice tag)

@@ -8,6 +8,7 @@
  *
  * What was written last of an entry is the entry itself, so an event that put it there only names
  * it: a value stands here once until it is replaced. */
+#include "bisect.h"
 #include "ensure.h"
 #include "table_private.h"
 
@@ -55,18 +56,11 @@ static struct table_lease table_lease_read(struct reader *in)
 
 uint32_t table_find(const struct table *table, struct slice name, bool *is_there)
 {
-    uint32_t low = 0, high = table->entry_count;
+    uint32_t at;
 
-    while (low < high) {
-        uint32_t middle = (low + high) / 2;
-
-        if (slice_compare(table->entries[middle].name, name) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    *is_there = low < table->entry_count && slice_equal(table->entries[low].name, name);
-    return low;
+    BISECT(at, table->entry_count, slice_compare(table->entries[at].name, name) < 0);
+    *is_there = at < table->entry_count && slice_equal(table->entries[at].name, name);
+    return at;
 }
 
 struct table_lease *table_lease_find(struct table *table, uint64_t id)
