@@ -232,11 +232,3 @@ int sql_dialect_register(sqlite3 *db)
     }
     return code;
 }
-
-bool sql_dialect_open(struct sql_error *error)
-{
-    return sqlite3_libversion_number() == SQLITE_VERSION_NUMBER ||
-           sql_fail(error, STATUS_BAD,
-                    "this peer cannot run SQL: its SQLite library differs from the header that "
-                    "it was built with");
-}

@@ -117,8 +117,10 @@ bool sql_engine_open(struct sql_engine *engine)
 
     if (!system)
         return sql_engine_fail(engine);
-    if (!sql_dialect_open(engine->error))
-        return false;
+    if (sqlite3_libversion_number() != SQLITE_VERSION_NUMBER)
+        return sql_fail(engine->error, STATUS_BAD,
+                        "this peer cannot run SQL: its SQLite library differs from the header that "
+                        "it was built with");
     (void)sqlite3_hard_heap_limit64((sqlite3_int64)(engine->memory / 2)); /* of the process */
     (void)snprintf(engine->vfs_name, sizeof(engine->vfs_name), "%p", (void *)engine);
     engine->vfs = (sqlite3_vfs){.iVersion = 2,

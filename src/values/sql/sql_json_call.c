@@ -523,8 +523,10 @@ static void group_inverse(sqlite3_context *context, int count, sqlite3_value **v
     (void)call_check(context, sqlite3_str_errcode(*text), NULL);
 }
 
-static void group_result(sqlite3_context *context, const char *brackets, bool is_final)
+/* The user data of an aggregate is its pair of brackets. */
+static void group_result(sqlite3_context *context, bool is_final)
 {
+    const char *brackets = sqlite3_user_data(context);
     sqlite3_str **text = group_state(context, false), *old = text ? *text : NULL,
                 *out = is_final && old ? old : sql_output(context);
 
@@ -536,24 +538,14 @@ static void group_result(sqlite3_context *context, const char *brackets, bool is
     call_finish(context, out, SQLITE_OK, NULL);
 }
 
-static void group_array_value(sqlite3_context *context)
+static void group_value(sqlite3_context *context)
 {
-    group_result(context, "[]", false);
+    group_result(context, false);
 }
 
-static void group_array_final(sqlite3_context *context)
+static void group_final(sqlite3_context *context)
 {
-    group_result(context, "[]", true);
-}
-
-static void group_object_value(sqlite3_context *context)
-{
-    group_result(context, "{}", false);
-}
-
-static void group_object_final(sqlite3_context *context)
-{
-    group_result(context, "{}", true);
+    group_result(context, true);
 }
 
 int sql_json_call_register(struct sql_engine *engine)
@@ -587,11 +579,11 @@ int sql_json_call_register(struct sql_engine *engine)
                                        SQL_JSON_FUNCTION, engine, FUNCTIONS[i].call, NULL, NULL);
     if (code == SQLITE_OK)
         code = sqlite3_create_window_function(engine->db, "json_group_array", 1, SQL_JSON_FUNCTION,
-                                              NULL, group_step, group_array_final,
-                                              group_array_value, group_inverse, NULL);
+                                              "[]", group_step, group_final, group_value,
+                                              group_inverse, NULL);
     if (code == SQLITE_OK)
         code = sqlite3_create_window_function(engine->db, "json_group_object", 2, SQL_JSON_FUNCTION,
-                                              NULL, group_step, group_object_final,
-                                              group_object_value, group_inverse, NULL);
+                                              "{}", group_step, group_final, group_value,
+                                              group_inverse, NULL);
     return code;
 }

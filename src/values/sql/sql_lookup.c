@@ -3,6 +3,7 @@
  * applies the whole clause. */
 #include "keyname.h"
 #include "sql_private.h"
+#include "text.h"
 
 #define LITERALS_MAX 1000u
 
@@ -65,8 +66,7 @@ static void lookup_column(struct sql_input *input, const struct sql_column *colu
         return;
     write_u8(&out, (uint8_t)field.size);
     for (size_t i = 0; i < field.size; i++)
-        write_u8(&out, field.data[i] >= 'A' && field.data[i] <= 'Z' ? field.data[i] | 0x20
-                                                                    : field.data[i]);
+        write_u8(&out, text_lower(field.data[i]));
     write_u16(&out, (uint16_t)count);
     for (; count > 0; count--, literal = literal_end(literal) + 1)
         write_u64(&out, lookup_hash(literal));

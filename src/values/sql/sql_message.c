@@ -106,7 +106,7 @@ static struct slice lower_case(struct slice text, uint8_t into[NS_SIZE_MAX])
 {
     text.size = text.size < NS_SIZE_MAX ? text.size : NS_SIZE_MAX;
     for (size_t i = 0; i < text.size; i++)
-        into[i] = text.data[i] >= 'A' && text.data[i] <= 'Z' ? text.data[i] | 0x20 : text.data[i];
+        into[i] = text_lower(text.data[i]);
     return slice_of(into, text.size);
 }
 

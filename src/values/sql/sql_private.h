@@ -447,8 +447,6 @@ void sql_tokens_put(sqlite3_str *out, const struct sql_token *from, const struct
 
 /* Returns a hash of all that can make two peers compute different outputs from the same rows. */
 uint64_t sql_dialect_version(void);
-/* Fails if SQLite's library has another version than its header. */
-bool sql_dialect_open(struct sql_error *error) MUST_USE;
 /* Returns whether statements may call a function. */
 bool sql_dialect_has(const char *function);
 /* Fails if a statement has syntax that only newer versions of SQLite accept. */
