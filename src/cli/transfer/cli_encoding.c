@@ -52,10 +52,9 @@ bool cli_encoding_has(const char *encoding, char c, const char *text)
 {
     struct buffer into = {.max = 16};
     size_t bad;
-    bool is_so;
+    bool is_so = cli_encoding_read(slice_of(&c, 1), encoding, &into, &bad) &&
+                 slice_equal(buffer_slice(&into), slice_text(text));
 
-    is_so = cli_encoding_read(slice_of(&c, 1), encoding, &into, &bad) &&
-            slice_equal(buffer_slice(&into), slice_text(text));
     buffer_close(&into);
     return is_so;
 }

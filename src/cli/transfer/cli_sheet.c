@@ -29,11 +29,7 @@ struct slice cli_sheet_trim(struct slice text)
 
 struct slice cli_sheet_next_item(struct slice *list)
 {
-    const uint8_t *comma = memchr(list->data, ',', list->size);
-    struct slice item = slice_of(list->data, comma ? (size_t)(comma - list->data) : list->size);
-
-    *list = comma ? slice_of(comma + 1, list->size - item.size - 1) : SLICE_NONE;
-    return cli_sheet_trim(item);
+    return cli_sheet_trim(text_split(list, ','));
 }
 
 bool cli_sheet_is_key(const struct sheet *sheet, unsigned column)

@@ -164,10 +164,7 @@ static void sheet_count_text(struct sheet *sheet, struct sheet_types *types, str
 /* Returns whether a column is the key and is named so. As in SQL, it then stays text. */
 static bool sheet_is_named_key(const struct sheet *sheet, unsigned column)
 {
-    struct slice name = sheet->names[column];
-
-    return cli_sheet_is_key(sheet, column) && name.size == 3 &&
-           strncasecmp((const char *)name.data, "key", 3) == 0;
+    return cli_sheet_is_key(sheet, column) && text_is_word(sheet->names[column], "key");
 }
 
 /* Returns whether a cell is a number that loses nothing as JSON, unlike the code 007 or +49. */

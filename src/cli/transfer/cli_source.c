@@ -92,10 +92,7 @@ static void look_count(struct source_look *look, struct slice line, uint32_t num
 /* Tells whether the first line with a tab evidently names two columns. */
 static bool look_has_header(const struct source_look *look)
 {
-    static const char header[] = "key\tvalue";
-
-    return (look->first.size == strlen(header) &&
-            strncasecmp((const char *)look->first.data, header, strlen(header)) == 0) ||
+    return text_is_word(look->first, "key\tvalue") ||
            (look->numbers >= 2 && look->numbers + 1 == look->tabbed &&
             !look_is_number(look->first));
 }
@@ -103,23 +100,19 @@ static bool look_has_header(const struct source_look *look)
 static struct source_look source_look(struct slice text)
 {
     struct source_look look = {.is_lines = true};
-    int last = look_has(text, '\n') ? '\n' : '\r'; /* of a line */
+    uint8_t last = look_has(text, '\n') ? '\n' : '\r'; /* of a line */
 
     for (uint32_t number = 1; text.size > 0; number++) {
-        const uint8_t *end = memchr(text.data, last, text.size), *tab;
-        struct slice line = slice_of(text.data, end ? (size_t)(end - text.data) : text.size), rest;
+        struct slice line = text_split(&text, last), rest = line;
+        bool has_tab = text_split(&rest, '\t').size < line.size;
 
-        text =
-            slice_of(text.data + line.size + (end != NULL), text.size - line.size - (end != NULL));
         look.has_cr |= last == '\r' || (line.size > 0 && line.data[line.size - 1] == '\r');
-        tab = line.size ? memchr(line.data, '\t', line.size) : NULL;
-        rest = tab ? slice_of(tab + 1, line.size - (size_t)(tab - line.data) - 1) : SLICE_NONE;
         look.has_quote |=
             (line.size > 0 && line.data[0] == '"') || (rest.size > 0 && rest.data[0] == '"');
         look.wide += look_has(rest, '\t');
         look_count(&look, line, number);
         look.is_lines &=
-            tab || !(look_has(line, ',') || look_has(line, ';') || look_has(line, '|'));
+            has_tab || !(look_has(line, ',') || look_has(line, ';') || look_has(line, '|'));
     }
     return look;
 }
@@ -163,14 +156,12 @@ static bool source_has_env_name(const char *path)
 /* A declaration, or a first line that starts with a tag and a closing tag anywhere after it. */
 static bool source_is_markup(struct slice text)
 {
-    size_t first = 0;
+    struct slice rest = text, first = text_split(&rest, '\n');
 
-    while (first < text.size && text.data[first] != '\n')
-        first++;
     return slice_has_prefix(text, slice_text("<?xml")) ||
            slice_has_prefix(text, slice_text("<!")) ||
-           (slice_has_prefix(text, slice_text("<")) &&
-            !look_has(slice_of(text.data, first), '\t') && memmem(text.data, text.size, "</", 2));
+           (slice_has_prefix(text, slice_text("<")) && !look_has(first, '\t') &&
+            memmem(text.data, text.size, "</", 2));
 }
 
 /* Tells whether the first line that is neither a comment nor base64 is NAME=value, and neither
@@ -200,11 +191,10 @@ static bool source_ends(struct cli_source *source)
 {
     struct slice text = source->text;
     bool has_lf = look_has(text, '\n');
-    struct buffer clean;
+    struct buffer clean = {.max = text.size + 1};
     bool is_good = true;
     size_t from = 0;
 
-    buffer_init(&clean, text.size + 1);
     for (size_t i = 0; is_good && i < text.size; i++) {
         if (text.data[i] != '\r' || (has_lf && (i + 1 == text.size || text.data[i + 1] != '\n')))
             continue;
