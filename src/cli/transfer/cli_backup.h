@@ -111,13 +111,11 @@ struct cli_seeded {
     struct buffer sketches;    /* packed rows: HyperLogLogs of older versions */
     uint64_t retries_until_ms; /* when the last idempotency key expires */
 };
-void cli_seeded_open(struct cli_seeded *seeded);
 /* cli_seeded_note examines a row, whose object is decoded in `object`. */
 void cli_seeded_note(struct cli_seeded *seeded, struct row row, const struct crdt_object *object);
 /* cli_seeded_report warns about those rows unless the archive's `header` names this cluster. */
 void cli_seeded_report(const struct cli_seeded *seeded, const struct cli *cli,
                        const json_t *header);
-void cli_seeded_close(struct cli_seeded *seeded);
 
 /* --- archives and settings */
 

@@ -293,13 +293,12 @@ static int restore_rows(struct restore *restore, struct chain_reader *chain)
 static void restore_report_kept(const struct restore *restore)
 {
     size_t count = json_array_size(restore->kept_keys);
-    char text[2][32];
 
     for (size_t i = 0; !restore->cli->is_json && i < count && i < KEPT_SHOWN; i++) {
         const json_t *key = json_array_get(restore->kept_keys, i);
 
         fprintf(stderr, "left alone: %s/", CLI_TEXT(key, "namespace"));
-        cli_plain_line(stderr, "", slice_text(cli_text(key, "key", text[1])));
+        cli_plain_line(stderr, "", slice_text(CLI_TEXT(key, "key")));
     }
     if (!restore->cli->is_json && count > KEPT_SHOWN)
         fputs("left alone: more keys; `-o json` lists all\n", stderr);
@@ -352,13 +351,13 @@ int cli_restore(struct cli *cli)
                               .flow = {.is_replacing = cli->options[OPTION_REPLACE] != NULL,
                                        .on_kept = restore_name_kept_row,
                                        .leaves_out = restore_is_consul_in_place},
+                              .seeded.sketches.max = ARCHIVE_BLOCK_MAX,
                               .listeners.cli = cli,
                               .namespaces = json_object(),
                               .kept_keys = json_array()};
     struct chain_reader chain = {0};
     int code;
 
-    cli_seeded_open(&restore.seeded);
     code = restore_select(&restore);
     if (code == CLI_DONE)
         cli_cluster_time_learn(cli);
@@ -380,7 +379,7 @@ int cli_restore(struct cli *cli)
     if (restore.flow.rows > restore.flow.unchanged)
         cli_seeded_report(&restore.seeded, cli, restore.source.header);
     json_decref(restore.source.header);
-    cli_seeded_close(&restore.seeded);
+    buffer_close(&restore.seeded.sketches);
     json_decref(restore.kept_keys);
     backup_restore_close(&restore.flow);
     json_decref(restore.namespaces);

@@ -5,17 +5,6 @@
 #include "date.h"
 #include "rows.h"
 
-void cli_seeded_open(struct cli_seeded *seeded)
-{
-    *seeded = (struct cli_seeded){0};
-    buffer_init(&seeded->sketches, ARCHIVE_BLOCK_MAX);
-}
-
-void cli_seeded_close(struct cli_seeded *seeded)
-{
-    buffer_close(&seeded->sketches);
-}
-
 void cli_seeded_note(struct cli_seeded *seeded, struct row row, const struct crdt_object *object)
 {
     struct row_retry retry;

@@ -77,10 +77,8 @@ bool cli_settings_have_strong(const struct cli *cli, const json_t *list)
 
     json_array_foreach(list, at, space)
     {
-        const char *conflict = cli_string(space, "conflict");
-
-        if (settings_are_of(space, cli->options[OPTION_NS]) && conflict &&
-            strcmp(conflict, "strong") == 0)
+        if (settings_are_of(space, cli->options[OPTION_NS]) &&
+            cli_has_text(space, "conflict", "strong"))
             return true;
     }
     return false;
@@ -113,17 +111,12 @@ int cli_settings_put(const struct cli *cli, const json_t *list, struct archive *
 static bool settings_try(const struct cli *cli, const char *path, const json_t *own, json_t *more)
 {
     json_t *all = json_deep_copy(own);
-    char *text = json_object_update(all, more) == 0 ? json_dumps(all, JSON_COMPACT) : NULL;
-    struct cli_request request = {.method = "PUT", .path = path, .type = "application/json"};
-    struct cli_reply reply;
-    bool is_done = false;
+    const struct cli_request request = {.method = "PUT", .path = path, .json = all};
+    struct cli_reply reply = {0};
+    bool is_done = json_object_update(all, more) == 0 &&
+                   cli_ask_with_retries(cli, &request, 0, &reply) == CLI_DONE && reply.status < 300;
 
-    if (text) {
-        request.body = slice_text(text);
-        is_done = cli_ask_with_retries(cli, &request, 0, &reply) == CLI_DONE && reply.status < 300;
-        cli_reply_close(&reply);
-    }
-    free(text);
+    cli_reply_close(&reply);
     json_decref(all);
     return is_done;
 }
@@ -156,20 +149,16 @@ static int settings_read(const struct cli *cli, const char *name, const json_t *
                          bool *has_history, bool *would_resize)
 {
     char path[CLI_URL_MAX];
-    struct cli_reply reply = {0};
-    json_t *wanted = json_object_get(own, "replicas"), *shown, *replicas;
+    json_t *wanted = json_object_get(own, "replicas"), *shown = NULL, *replicas;
     int code = cli_space_path(name, path);
 
     if (code == CLI_DONE)
-        code = cli_ask_patiently(
-            cli, &(struct cli_request){.method = "GET", .path = path, .expected = 404}, &reply);
-    shown = cli_reply_parse(&reply);
+        code = cli_get_patiently(cli, path, &shown);
     replicas = json_object_get(shown, "replicas");
     *has_history = json_object_get(shown, "history_since") != NULL;
     *would_resize =
         wanted && replicas && !json_equal(replicas, wanted) && !cli_census_is_empty(cli, name);
     json_decref(shown);
-    cli_reply_close(&reply);
     return code;
 }
 
