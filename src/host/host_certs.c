@@ -52,11 +52,11 @@ static void certs_on_challenge(void *context, const char *name, const uint8_t *d
 
     if (host->certs && !digest)
         host_tls_drop(host->certs, slice_text(name), true);
-    else if (host->certs && (!host_x509_challenge(name, digest, &chain, &key) ||
-                             host_tls_put(host->certs, slice_text(name),
-                                          (struct host_tls_pem){slice_of(chain.data, chain.size),
-                                                                slice_of(key.data, key.size)},
-                                          true, detail) != STATUS_OK))
+    else if (host->certs &&
+             (!host_x509_challenge(name, digest, &chain, &key) ||
+              host_tls_put(host->certs, slice_text(name),
+                           (struct host_tls_pem){buffer_slice(&chain), buffer_slice(&key)}, true,
+                           detail) != STATUS_OK))
         host_log(&host->log, LEVEL_ERROR, "cannot answer the challenge for %s: %s", name, detail);
     buffer_close(&chain);
     buffer_close(&key);

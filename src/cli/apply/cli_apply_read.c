@@ -416,9 +416,9 @@ int cli_apply_read(struct apply *apply, struct slice bytes)
     if (nul)
         text.size = (size_t)(nul - text.data);
     if (is_valid && !nul)
-        code = read_yaml(apply, slice_of(text.data, text.size));
+        code = read_yaml(apply, buffer_slice(&text));
     else
-        code = cli_apply_fail(apply, cli_lines(slice_of(text.data, text.size)) + 1,
+        code = cli_apply_fail(apply, cli_lines(buffer_slice(&text)) + 1,
                               "invalid character; save the file as UTF-8");
     buffer_close(&text);
     return code;

@@ -240,7 +240,7 @@ int cli_edit(struct cli *cli)
     if (code == CLI_DONE)
         code = cli_editor(&text, file);
     if (code == CLI_DONE &&
-        slice_equal(slice_of(text.data, text.size),
+        slice_equal(buffer_slice(&text),
                     reply.status == 200 ? buffer_slice(&reply.body) : SLICE_NONE))
         fputs("nothing was changed\n", stderr);
     else if (code == CLI_DONE)

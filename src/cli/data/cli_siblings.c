@@ -36,7 +36,7 @@ static int siblings_read(struct cli *cli, const char *path, struct cli_siblings 
         if (base64 && !cli_base64_read(slice_text(base64), &one->bytes))
             code = cli_fail(CLI_FAILURE, NULL, "a value is damaged");
         if (base64) {
-            one->text = slice_of(one->bytes.data, one->bytes.size);
+            one->text = buffer_slice(&one->bytes);
             one->is_text = one->type && strncmp(one->type, "text/", 5) == 0 &&
                            !memchr(one->text.data, 0, one->text.size);
         }
@@ -112,7 +112,7 @@ static int siblings_merge(struct cli *cli, const char *path, const struct cli_si
         code = cli_fail(CLI_USAGE, "choose one with --keep N", "only text values can be merged");
     if (code == CLI_DONE)
         code = cli_editor(&text, file);
-    merged = slice_of(text.data, text.size);
+    merged = buffer_slice(&text);
     if (code == CLI_DONE && memmem(merged.data, merged.size, CLI_MARK, strlen(CLI_MARK)))
         code = cli_fail(CLI_FAILURE, NULL,
                         "nothing was changed: the text still contains the conflict marker %s",

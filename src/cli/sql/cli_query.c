@@ -231,7 +231,7 @@ static bool query_take(void *context, struct slice bytes)
             stream->code = cli_fail(CLI_FAILURE, NULL, "a row does not fit in memory");
         if (!end || stream->code != CLI_DONE)
             break;
-        stream->code = query_line(stream, slice_of(stream->line.data, stream->line.size));
+        stream->code = query_line(stream, buffer_slice(&stream->line));
         buffer_clear(&stream->line, SIZE_MAX);
         bytes = slice_of(end + 1, bytes.size - size - 1);
     }

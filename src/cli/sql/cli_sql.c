@@ -85,7 +85,7 @@ static int sql_json(void *context, struct slice array, bool is_header)
         return sql_names(output, array);
     if (output->is_array)
         fputs(output->rows++ ? ",\n" : "[", stdout);
-    (void)jsonscan_open(&names, slice_of(output->names.data, output->names.size), '[');
+    (void)jsonscan_open(&names, buffer_slice(&output->names), '[');
     (void)jsonscan_open(&cells, array, '[');
     for (char before = '{'; jsonscan_next(&names) && jsonscan_next(&cells); before = ',')
         printf("%c%.*s:%.*s", before, (int)names.value.size, (const char *)names.value.data,

@@ -112,7 +112,7 @@ static uint32_t index_find(const struct chain_writer *writer, struct slice row)
 
 static bool edits_write_block(struct chain_writer *writer)
 {
-    struct slice edits = slice_of(writer->edits.data, writer->edits.size);
+    struct slice edits = buffer_slice(&writer->edits);
 
     writer->edits.size = 0;
     return edits.size == 0 || archive_put(&writer->archive, ARCHIVE_EDITS, edits);

@@ -33,7 +33,7 @@ static void op_scan_path(const struct op *op, char path[CLI_URL_MAX])
 
 static int op_scan_rows(struct cli_exchange *exchange)
 {
-    struct reader in = reader_over(slice_of(exchange->reply.body.data, exchange->reply.body.size));
+    struct reader in = reader_over(buffer_slice(&exchange->reply.body));
     struct result_scan *scan = &exchange->result.scan;
     enum status status;
     struct row row;

@@ -45,7 +45,7 @@ struct slice cli_records_keep_base64(struct cli_records *records, struct slice t
     struct buffer bytes = {.max = text.size + 1};
 
     if (cli_base64_read(text, &bytes))
-        kept = cli_records_keep(records, slice_of(bytes.data, bytes.size));
+        kept = cli_records_keep(records, buffer_slice(&bytes));
     buffer_close(&bytes);
     return kept;
 }

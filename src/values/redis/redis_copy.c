@@ -120,7 +120,7 @@ bool redis_copy_run(struct redis_copy *copy, struct slice step, struct slice *re
     *work = redis_call_measure(&copy->call);
     *work += (copy->size - before) / 64;
     copy->is_in_place &= copy->value.meta.data == meta;
-    *reply = slice_of(copy->reply.data, copy->reply.size);
+    *reply = buffer_slice(&copy->reply);
     return !copy->call.is_too_long;
 }
 

@@ -136,8 +136,7 @@ static void edit_call(struct edit_work *work, const struct edit_step *step)
     if (work->edit.work)
         *work->edit.work += spent;
     work->call.reported = NULL;
-    work->answer = (struct edit_answer){.kind = ANSWER_TEXT,
-                                        .text = slice_of(work->reply.data, work->reply.size)};
+    work->answer = (struct edit_answer){.kind = ANSWER_TEXT, .text = buffer_slice(&work->reply)};
 }
 
 static void edit_script(struct edit_work *work, const struct edit_step *step)
@@ -150,8 +149,8 @@ static void edit_script(struct edit_work *work, const struct edit_step *step)
     redis_call_read(&work->call, step->text);
     work->answer = (struct edit_answer){.kind = ANSWER_NOT_LOCAL};
     if (redis_script(&work->call))
-        work->answer = (struct edit_answer){.kind = ANSWER_TEXT,
-                                            .text = slice_of(work->reply.data, work->reply.size)};
+        work->answer =
+            (struct edit_answer){.kind = ANSWER_TEXT, .text = buffer_slice(&work->reply)};
     else
         work->value = before;
 }
@@ -192,7 +191,7 @@ static bool edit_is_expected(struct slice said, const struct edit_step *step)
 
 static void edit_if_said(struct edit_work *work, const struct edit_step *step)
 {
-    if (edit_is_expected(slice_of(work->reply.data, work->reply.size), step))
+    if (edit_is_expected(buffer_slice(&work->reply), step))
         return;
     edit_forget(work, step);
     work->answer.kind = ANSWER_STOP;

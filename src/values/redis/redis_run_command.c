@@ -178,7 +178,7 @@ static bool run_parts(struct redis_run *run, const struct run_call *call,
         reply_number(&out, sum);
     if (command->join == JOIN_OK)
         reply_text(&out, "+OK\r\n");
-    *reply = slice_of(run->text.data, run->text.size);
+    *reply = buffer_slice(&run->text);
     return !out.is_too_long;
 }
 
@@ -276,8 +276,8 @@ bool run_eval(struct redis_run *run, const struct script_input *input)
 {
     struct run_frame frame = {.run = run};
 
-    return run_script(&frame, *input) && program_put(run->out, PROGRAM_REPLY, frame.has_failed_call,
-                                                     slice_of(run->text.data, run->text.size));
+    return run_script(&frame, *input) &&
+           program_put(run->out, PROGRAM_REPLY, frame.has_failed_call, buffer_slice(&run->text));
 }
 
 /* Returns whether a built-in command lists keys or may block. */
@@ -312,7 +312,7 @@ static bool run_builtin(struct redis_run *run, const struct run_call *call,
     run->keys->mark(run->keys->context);
     if (!run_script(&frame, input))
         return false;
-    *reply = slice_of(run->text.data, run->text.size);
+    *reply = buffer_slice(&run->text);
     if (reply->data[0] == '-') {
         run->keys->undo(run->keys->context);
         run->writes = writes;
@@ -327,7 +327,7 @@ static bool run_time(struct redis_run *run, struct slice *reply)
 
     run->text.size = 0;
     redis_reply_time(&out);
-    *reply = slice_of(run->text.data, run->text.size);
+    *reply = buffer_slice(&run->text);
     return !out.is_too_long;
 }
 

@@ -90,7 +90,7 @@ void sql_index_hashes(struct slice object, struct slice field, sql_index_visit *
 
             sql_json_init(&json);
             if (value->kind == CRDT_REDIS && sql_json_redis(&json, value->body))
-                index_document(slice_of(json.text.data, json.text.size), field, visit, context);
+                index_document(buffer_slice(&json.text), field, visit, context);
             else
                 visit(context, SQL_INDEX_ANY);
             sql_json_close(&json);

@@ -21,7 +21,7 @@ static const struct sql_token *literal_end(const struct sql_token *token)
 
 static bool lookup_key(struct sql_input *input, const struct sql_token *literal)
 {
-    struct reader in = reader_over(slice_of(input->keys.data, input->keys.size));
+    struct reader in = reader_over(buffer_slice(&input->keys));
     uint8_t into[KEY_SIZE_MAX];
     struct slice name;
 

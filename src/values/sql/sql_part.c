@@ -232,7 +232,7 @@ static struct sql_cell document_cell(struct sql_extractor *x, uint32_t column,
         return x->omits_large ? (struct sql_cell){.type = SQLITE_NULL} : *value;
     switch (column) {
     case SQL_KEY:
-        return sql_cell_text(keyname_key(slice_of(x->name.data, x->name.size), into));
+        return sql_cell_text(keyname_key(buffer_slice(&x->name), into));
     case SQL_VALUE:
         return has_bytes ? sql_cell_text(value->bytes) : *value;
     case SQL_MODIFIED:
@@ -296,8 +296,7 @@ static void document_put_json(struct sql_extractor *x, bool is_complete)
 {
     if (is_complete)
         document_put(x,
-                     &(struct sql_cell){.type = SQLITE_TEXT,
-                                        .bytes = slice_of(x->json.text.data, x->json.text.size)});
+                     &(struct sql_cell){.type = SQLITE_TEXT, .bytes = buffer_slice(&x->json.text)});
     else
         x->status = STATUS_TOO_LARGE;
 }
@@ -405,7 +404,7 @@ static void extractor_element(struct sql_extractor *x, struct slice name, struct
     if (!x->is_collection || path.size == 0 ||
         (path.data[0] != CRDT_SET && path.data[0] != CRDT_MAP) ||
         crdt_object_is_dead(&x->object, 0) ||
-        !slice_equal(store_name_key(name), slice_of(x->name.data, x->name.size)))
+        !slice_equal(store_name_key(name), buffer_slice(&x->name)))
         return;
     extractor_digest(x, name);
     if (!x->is_shown || path.data[0] != x->winner.kind || !extractor_show(x))

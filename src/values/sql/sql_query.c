@@ -144,11 +144,11 @@ static void query_gather(struct query *query, struct sql_input *input, const cha
     query->base.next = SQL_GATHER;
     query->base.gather = (struct sql_gather){
         .ns = slice_text(input->table.name),
-        .source = slice_of(query->source.data, query->source.size),
+        .source = buffer_slice(&query->source),
         .rows_max = is_short ? SAMPLE_DOCUMENTS : SQL_ROUND_ROWS,
         .is_whole = query->is_listing,
         .has_keys = input->has_keys && may_look_up,
-        .keys = slice_of(input->keys.data, input->keys.size),
+        .keys = buffer_slice(&input->keys),
         .terms = slice_of(input->terms.data, may_look_up ? input->terms.size : 0)};
 }
 
@@ -227,7 +227,7 @@ size_t sql_query_size(const struct sql_query *base)
 /* Makes the gathered rows of an input available as a table. */
 static int query_attach(struct query *query, struct sql_input *input, bool is_joined)
 {
-    input->rows.cells = slice_of(input->cells.data, input->cells.size);
+    input->rows.cells = buffer_slice(&input->cells);
     input->output.rows = &input->rows;
     input->output.rows_count = 1;
     input->output.is_joined = is_joined;
@@ -281,7 +281,7 @@ static void query_finish(struct query *query)
 
 static bool query_uses_index(const struct query *query, const struct sql_input *input)
 {
-    struct slice terms = slice_of(input->terms.data, input->terms.size);
+    struct slice terms = buffer_slice(&input->terms);
 
     return sql_terms_use(terms, slice_text(input->table.name), query->base.indexes).size > 0;
 }
@@ -545,7 +545,7 @@ static bool query_map_given(struct query *query)
 
     sql_map_run(&map, NULL, &query->engine);
     if (base->error.status == STATUS_OK)
-        (void)!sql_query_add(base, slice_of(map.output.data, map.output.size), &deferred);
+        (void)!sql_query_add(base, buffer_slice(&map.output), &deferred);
     buffer_close(&map.output);
     return base->error.status == STATUS_OK;
 }
