@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "sql_private.h"
+#include "text.h"
 
 #define LIMIT_DIGITS_MAX 9u
 
@@ -213,13 +214,10 @@ static uint64_t split_limit(struct span span)
         (span.to - span.from != 3 || !sql_token_is(span.from + 1, "offset ,")))
         return UINT64_MAX;
     for (const struct sql_token *token = span.from; token < span.to; token += 2) {
-        uint64_t number = 0;
+        uint64_t number;
 
-        for (size_t i = 0; i < token->text.size; i++) {
-            if (token->text.data[i] < '0' || token->text.data[i] > '9' || i == LIMIT_DIGITS_MAX)
-                return UINT64_MAX;
-            number = number * 10 + (uint64_t)(token->text.data[i] - '0');
-        }
+        if (token->text.size > LIMIT_DIGITS_MAX || !text_decimal(token->text, &number))
+            return UINT64_MAX;
         sum += number;
     }
     return sum;

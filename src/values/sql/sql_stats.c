@@ -142,7 +142,7 @@ int sql_stats_register(sqlite3 *db)
         const char *name;
         int arguments;
         uintptr_t form;
-        void (*step)(sqlite3_context *, int, sqlite3_value **);
+        sql_function *step;
         void (*final)(sqlite3_context *);
     } FUNCTIONS[] = {
         {"variance", 1, 0, moments_step, variance_final},
