@@ -69,7 +69,6 @@ static enum status field_page(struct node *node, const struct op *checked, const
                               const struct result_scan *page, struct slice *found)
 {
     struct slice ns;
-    uint64_t prefix;
 
     for (uint32_t i = 0; i < page->item_count; i++) {
         struct slice name = page->items[i].key;
@@ -89,8 +88,7 @@ static enum status field_page(struct node *node, const struct op *checked, const
     }
     if (!page->is_truncated)
         return STATUS_OK;
-    return store_key_split(page->next, &prefix, &ns, found) == STATUS_OK ? STATUS_INCOMPLETE
-                                                                         : STATUS_CORRUPT;
+    return node_row_split(page->next, &ns, found) ? STATUS_INCOMPLETE : STATUS_CORRUPT;
 }
 
 /* A sloppy write must succeed even if no owner can be read, so it is not checked. */

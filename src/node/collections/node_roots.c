@@ -163,9 +163,8 @@ static void roots_row_queued(struct node *node, struct node_write *write, struct
                              const struct crdt_object *object)
 {
     struct slice ns, key;
-    uint64_t prefix;
 
-    if (write->deletes_root && store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK)
+    if (write->deletes_root && node_row_split(row_key, &ns, &key))
         node_roots_note(node, ns, key);
     roots_check_element(node, write, object);
 }

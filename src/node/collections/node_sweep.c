@@ -115,9 +115,8 @@ void node_group_scanned(struct node *node, const struct node_task *child, const 
     }
     if (!group->is_last) {
         struct slice ns, name;
-        uint64_t prefix;
 
-        if (store_key_split(page->scan.next, &prefix, &ns, &name) != STATUS_OK ||
+        if (!node_row_split(page->scan.next, &ns, &name) ||
             !node_group_after(group, store_name_path(name)))
             group->sum.status = STATUS_CORRUPT;
     }

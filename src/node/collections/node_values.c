@@ -79,7 +79,6 @@ void node_values_scanned(struct node *node, struct node_group *group, uint32_t p
                          const struct result *page)
 {
     struct slice ns, name;
-    uint64_t prefix;
 
     for (uint32_t i = 0; i < page->scan.item_count; i++) {
         if (!node_row_collection(page->scan.items[i].key))
@@ -91,7 +90,7 @@ void node_values_scanned(struct node *node, struct node_group *group, uint32_t p
     group->after.max = VALUES_BYTES_MAX;
     if (!page->scan.is_truncated)
         values_keep(group, &(struct values_row){.place = place, .value.is_tombstone = true});
-    else if (store_key_split(page->scan.next, &prefix, &ns, &name) != STATUS_OK ||
+    else if (!node_row_split(page->scan.next, &ns, &name) ||
              !buffer_append(&group->after, name.data, name.size) ||
              !buffer_append(&group->after, (uint32_t[]){(uint32_t)name.size, place}, 8))
         group->sum.status = STATUS_MEMORY;

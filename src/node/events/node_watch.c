@@ -224,14 +224,13 @@ void node_watch_end(struct node *node, struct node_watch *watch)
 /* Notes what this very peer committed behind a cursor. */
 static void watch_catch_up(struct node *node, struct node_watch *watch)
 {
-    uint64_t since = watch->start.stamp, prefix;
+    uint64_t since = watch->start.stamp;
     const struct node_watch_row *row;
     struct slice ns, name;
 
     while (since && (row = node_watch_log_next(node, since))) {
         since = row->stamp;
-        if (store_key_split(blob_slice(row->row_key), &prefix, &ns, &name) == STATUS_OK &&
-            slice_equal(ns, watch->op.ns))
+        if (node_row_split(blob_slice(row->row_key), &ns, &name) && slice_equal(ns, watch->op.ns))
             node_watch_note_one(node, watch, name, row);
     }
 }

@@ -83,11 +83,9 @@ static void owner_tell(struct node *node, struct node_peer *peer, const struct n
 {
     struct message message = {.kind = MESSAGE_CHANGED};
     struct message_changed *changed = &message.changed;
-    uint64_t prefix;
 
     ensure(peer->watch.life != 0);
-    if (row && (store_key_split(blob_slice(row->row_key), &prefix, &changed->ns, &changed->name) !=
-                    STATUS_OK ||
+    if (row && (!node_row_split(blob_slice(row->row_key), &changed->ns, &changed->name) ||
                 !owner_wants(peer, changed->ns, store_name_key(changed->name))))
         return;
     peer->watch.count += row != NULL;
@@ -154,9 +152,8 @@ bool node_watch_is_asked(struct node *node)
 static void owner_tell_all(struct node *node, uint32_t partition, struct node_watch_row *row)
 {
     struct slice ns, name, key;
-    uint64_t prefix;
 
-    if (store_key_split(blob_slice(row->row_key), &prefix, &ns, &name) != STATUS_OK)
+    if (!node_row_split(blob_slice(row->row_key), &ns, &name))
         return;
     key = store_name_key(name);
     if (key.size + 1 < name.size && name.data[key.size + 1] == 0)

@@ -42,11 +42,10 @@ static bool expiry_has_history_limit(const struct node *node)
 static void expiry_count(struct node *node, const struct store_row *row)
 {
     const struct gc_expiry *expiry = &node->state.gc->expiry;
-    uint64_t gone_ms = node_version_gone(&node->object_a), prefix;
+    uint64_t gone_ms = node_version_gone(&node->object_a);
     struct slice ns, name;
 
-    if (gone_ms <= 1 || gone_ms == UINT64_MAX ||
-        store_key_split(row->key, &prefix, &ns, &name) != STATUS_OK ||
+    if (gone_ms <= 1 || gone_ms == UINT64_MAX || !node_row_split(row->key, &ns, &name) ||
         node_history_limit(node, ns) == 0 || !node_history_keeps_row(name))
         return;
     if (gone_ms > expiry->until_ms)

@@ -212,10 +212,8 @@ static bool gc_keeps_fence(struct node *node, const struct gc_round *round)
 static bool gc_keeps_retry(struct node *node, const struct gc_round *round, struct slice row_key)
 {
     struct row row;
-    uint64_t prefix;
 
-    return crdt_object_is_purged(&node->object_a) &&
-           store_key_split(row_key, &prefix, &row.ns, &row.name) == STATUS_OK &&
+    return crdt_object_is_purged(&node->object_a) && node_row_split(row_key, &row.ns, &row.name) &&
            row_is_retry(&row) &&
            gc_keeps_for(node, round, crdt_object_stamp_max(&node->object_a), ROW_RETRY_TTL_MS);
 }
@@ -260,10 +258,9 @@ static void gc_row_read(struct node *node, struct gc_round *round, const struct 
 {
     struct op op = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .is_brief = true};
     struct node_task *task;
-    uint64_t prefix;
     bool is_logged;
 
-    if (store_key_split(row->key, &prefix, &op.ns, &op.key) != STATUS_OK)
+    if (!node_row_split(row->key, &op.ns, &op.key))
         return;
     /* A log deletes all expired keys in this way, many with one commit. */
     is_logged = node_space_is_together(node, op.ns);

@@ -165,10 +165,8 @@ static void settle_start(struct node *node, struct gc_round *round, uint32_t ite
 {
     struct op op = {.kind = OP_GET};
     struct node_task *task;
-    uint64_t prefix;
 
-    if (store_key_split(node_gc_item_key(round, &round->items[item]), &prefix, &op.ns, &op.key) !=
-        STATUS_OK)
+    if (!node_row_split(node_gc_item_key(round, &round->items[item]), &op.ns, &op.key))
         return;
     task = node_replica_task(node, TASK_SETTLE, &op, marks);
     if (!task)

@@ -30,11 +30,10 @@ static void give_elsewhere(struct node *node, struct hint *hint, const struct pl
 static void give_row(struct node *node, struct hint *hint)
 {
     struct op op = {0};
-    uint64_t prefix;
     struct node_task *task = NULL;
 
     ensure(!hint->is_sending);
-    if (store_key_split(hint_key(hint), &prefix, &op.ns, &op.key) == STATUS_OK)
+    if (node_row_split(hint_key(hint), &op.ns, &op.key))
         task = node_replica_task(node, TASK_HINT, &op, SLICE_NONE);
     if (!task) {
         hint->owner->pause = node->now + GIVE_PAUSE_US;

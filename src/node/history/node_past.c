@@ -155,11 +155,10 @@ bool node_past_fails(struct node *node, struct node_task *task)
 void node_past_continue(struct past *past, const struct result_scan *page)
 {
     struct slice ns, name;
-    uint64_t prefix;
 
     past->after.size = 0;
     past->is_truncated = page->is_truncated;
-    if (page->is_truncated && (store_key_split(page->next, &prefix, &ns, &name) != STATUS_OK ||
+    if (page->is_truncated && (!node_row_split(page->next, &ns, &name) ||
                                !buffer_append(&past->after, name.data, name.size)))
         past->status = STATUS_MEMORY;
 }

@@ -155,7 +155,6 @@ static int hot_order(const void *a, const void *b)
 void node_hot_show(struct node *node, struct result *result)
 {
     struct result_key *found = effects_alloc(node->fx, HOT_KEYS * sizeof(*found));
-    uint64_t prefix;
 
     result->found.items = found;
     for (unsigned i = 0; i < HOT_KEYS; i++) {
@@ -167,7 +166,7 @@ void node_hot_show(struct node *node, struct result *result)
             continue;
         *shown =
             (struct result_key){.rate = key->reads * HOT_US / (HOT_US + (node->now - key->halved))};
-        if (store_key_split(blob_slice(key->row), &prefix, &shown->ns, &shown->key) != STATUS_OK)
+        if (!node_row_split(blob_slice(key->row), &shown->ns, &shown->key))
             continue;
         effects_hold_blob(node->fx, blob_take(key->row));
         result->found.count++;

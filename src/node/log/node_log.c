@@ -459,11 +459,11 @@ static void node_logs_close(struct node *node)
 /* A log could still install a version of a key, or an older one. */
 static bool logs_keep_row(struct node *node, struct slice row_key, const struct crdt_object *object)
 {
-    uint64_t prefix, version = crdt_order_version(object);
-    struct slice ns, key;
+    uint64_t version = crdt_order_version(object);
+    struct slice ns;
 
-    return version > 1 && store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK &&
-           node_space_is_together(node, ns) && node_log_keeps(node, ns, version);
+    return version > 1 && node_row_namespace(row_key, &ns) && node_space_is_together(node, ns) &&
+           node_log_keeps(node, ns, version);
 }
 
 const struct node_subsystem node_logs_subsystem = {.close = node_logs_close,

@@ -135,11 +135,10 @@ lease_read(const struct node *node, struct slice value, const struct lease_table
 /* Returns whether a lease only times a lock delay of Consul, and so is meant to expire. */
 static bool lease_is_delay(const struct lease_table *table, const struct lease_seen *lease)
 {
-    struct slice ns, key;
-    uint64_t prefix;
+    struct slice ns;
 
     return lease->id == SESSIONS_DELAY_LEASE &&
-           store_key_split(blob_slice(table->row_key), &prefix, &ns, &key) == STATUS_OK &&
+           node_row_namespace(blob_slice(table->row_key), &ns) &&
            slice_equal(ns, slice_text(SESSIONS_NAMESPACE));
 }
 
@@ -164,11 +163,9 @@ static void lease_count_expired(struct node *node, const struct lease_table *bef
 static bool lease_is_record(const struct node *node, struct slice row_key)
 {
     struct slice ns, key;
-    uint64_t prefix;
 
     return node->classes != 0 && row_key.size > TXN_RECORD_NAME &&
-           store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK && txn_is_record(ns) &&
-           key.size == TXN_RECORD_NAME;
+           node_row_split(row_key, &ns, &key) && txn_is_record(ns) && key.size == TXN_RECORD_NAME;
 }
 
 /* Notes the leases in a row that is being written, or was read after a start. */
@@ -286,13 +283,12 @@ static void lease_record(struct node *node, struct lease_table *record, int rank
 {
     struct blob *row_key = blob_take(record->row_key);
     struct slice ns, key;
-    uint64_t prefix;
 
     if (rank < 0) {
         lease_forget(node, record);
     } else {
         heap_set(&node->state.leases->due, &record->in_due, node->now + LEASE_RECORD_US);
-        if (store_key_split(blob_slice(row_key), &prefix, &ns, &key) == STATUS_OK)
+        if (node_row_split(blob_slice(row_key), &ns, &key))
             node_txn_recover_record(node, ns, key);
     }
     blob_drop(&row_key);

@@ -85,10 +85,9 @@ static struct store_row *index_rows(struct node *node, struct slice row_key, str
     struct slice ns, before = SLICE_NONE;
     enum status status = STATUS_END;
     struct store_row *rows;
-    uint64_t prefix;
 
     *count = 0;
-    if (indexes->count == 0 || store_key_split(row_key, &prefix, &ns, &new.name) != STATUS_OK ||
+    if (indexes->count == 0 || !node_row_split(row_key, &ns, &new.name) ||
         store_name_is_element(new.name))
         return NULL;
     for (struct node_index *index = indexes->items; index < indexes->items + indexes->count;

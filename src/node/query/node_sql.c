@@ -139,9 +139,8 @@ static void node_sql_stored(struct node *node, struct slice row_key, uint32_t pa
                             bool is_dropped)
 {
     struct slice ns, name;
-    uint64_t prefix;
 
-    if (!node->state.sql || store_key_split(row_key, &prefix, &ns, &name) != STATUS_OK)
+    if (!node->state.sql || !node_row_split(row_key, &ns, &name))
         return;
     node_memos_changed(node->state.sql, ns, partition);
     if (node->state.sql->indexes.count > 0 && !store_name_is_element(name))

@@ -58,7 +58,6 @@ static bool lane_take_page(struct node *node, struct sql_lane *lane, const struc
 {
     struct slice ns, after = page->next;
     bool is_ok = true;
-    uint64_t prefix;
 
     for (uint32_t i = 0; is_ok && i < page->item_count; i++) {
         const struct result_item *item = &page->items[i];
@@ -77,8 +76,7 @@ static bool lane_take_page(struct node *node, struct sql_lane *lane, const struc
     }
     blob_drop(&lane->after);
     lane->next = page->partition;
-    if (page->is_truncated && lane->key &&
-        store_key_split(page->next, &prefix, &ns, &after) != STATUS_OK)
+    if (page->is_truncated && lane->key && !node_row_split(page->next, &ns, &after))
         return false;
     if (page->is_truncated)
         lane->after = blob_keep(after);

@@ -65,8 +65,7 @@ bool node_evict_permits_row(const struct node *node, struct slice row_key,
 {
     const struct node_quota *quota = node_quota_of_row(node, row_key);
     struct slice ns, key;
-    uint64_t prefix;
 
-    return quota && quota->evictor && store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK &&
+    return quota && quota->evictor && node_row_split(row_key, &ns, &key) &&
            node_evict_allows(node, quota->evictor, key, object);
 }

@@ -31,9 +31,8 @@ struct node_quota *node_quota_of(const struct node *node, struct slice ns)
 struct node_quota *node_quota_of_row(const struct node *node, struct slice row_key)
 {
     struct row row = {0};
-    uint64_t prefix;
 
-    if (!node->state.quotas || store_key_split(row_key, &prefix, &row.ns, &row.name) != STATUS_OK)
+    if (!node->state.quotas || !node_row_split(row_key, &row.ns, &row.name))
         return NULL;
     return row_is_retry(&row) ? NULL : node_quota_of(node, row.ns);
 }

@@ -162,10 +162,9 @@ void node_misplaced_ended(struct node *node, struct node_task *child, enum statu
  * namespace. It may have no other replica. */
 static bool misplaced_lacks_settings(const struct node *node, struct slice row_key)
 {
-    struct slice ns, key;
-    uint64_t prefix;
+    struct slice ns;
 
-    return node->is_recovering && store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK &&
+    return node->is_recovering && node_row_namespace(row_key, &ns) &&
            (txn_record_replicas(ns) > 0 ? node->is_place_due
                                         : !place_spaces_find(node->spaces, ns));
 }
@@ -174,12 +173,10 @@ static bool misplaced_lacks_settings(const struct node *node, struct slice row_k
 static bool misplaced_is_moving(const struct node *node, struct slice row_key)
 {
     unsigned state = node_place_state(node);
-    struct slice ns, key;
-    uint64_t prefix;
+    struct slice ns;
 
-    return state != PLACE_OUT && state != PLACE_GONE &&
-           store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK && ns.size > 0 &&
-           node_space_is_moving(node, ns);
+    return state != PLACE_OUT && state != PLACE_GONE && node_row_namespace(row_key, &ns) &&
+           ns.size > 0 && node_space_is_moving(node, ns);
 }
 
 /* A recovering peer first learns which of its rows the others have deleted and collected. */

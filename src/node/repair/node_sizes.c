@@ -88,24 +88,23 @@ static uint64_t sizes_expiry_ms(struct node_row_size row)
 void node_sizes_expired(struct node *node, struct slice row_key, struct node_row_size before,
                         struct node_row_size after)
 {
-    uint64_t expiry_ms = sizes_expiry_ms(before), prefix;
+    uint64_t expiry_ms = sizes_expiry_ms(before);
     struct slice ns, name;
 
     if (expiry_ms > 0 && expiry_ms <= node->wall_ms && expiry_ms != sizes_expiry_ms(after) &&
-        store_key_split(row_key, &prefix, &ns, &name) == STATUS_OK &&
-        !store_name_is_element(name) && !slice_has_prefix(ns, slice_text("_")))
+        node_row_split(row_key, &ns, &name) && !store_name_is_element(name) &&
+        !slice_has_prefix(ns, slice_text("_")))
         metric_add(&node->metrics, METRIC_KEYS_EXPIRED, 1);
 }
 
 void node_sizes_row(struct node *node, struct slice row_key, struct node_row_size before,
                     struct node_row_size after)
 {
-    uint64_t from_ms = sizes_expiry_ms(before), to_ms = sizes_expiry_ms(after), prefix;
+    uint64_t from_ms = sizes_expiry_ms(before), to_ms = sizes_expiry_ms(after);
     struct node_size *size;
     struct slice ns, name;
 
-    if ((before.bytes == after.bytes && from_ms == to_ms) ||
-        store_key_split(row_key, &prefix, &ns, &name) != STATUS_OK)
+    if ((before.bytes == after.bytes && from_ms == to_ms) || !node_row_split(row_key, &ns, &name))
         return;
     size = sizes_of(node->state.sizes, ns);
     size->bytes += (int64_t)after.bytes - (int64_t)before.bytes;

@@ -254,11 +254,10 @@ static enum status key_compare_elements(struct rollback_key *key, const struct r
     struct node *node = key->flow.context;
     struct slice ns, last = SLICE_NONE;
     bool is_same = true;
-    uint64_t prefix;
 
     key->rows.size = 0;
     key->has_more_elements = page->is_truncated;
-    if (page->is_truncated && store_key_split(page->next, &prefix, &ns, &last) != STATUS_OK)
+    if (page->is_truncated && !node_row_split(page->next, &ns, &last))
         return STATUS_CORRUPT;
     for (uint32_t i = 0; i < page->item_count; i++) {
         const struct result_item *item = &page->items[i];

@@ -11,6 +11,20 @@
 #include "node_walk.h"
 #include "node_value.h"
 
+/* Splits a row key like store_key_split, but omits the hash prefix. False: the key is invalid. */
+static inline bool node_row_split(struct slice row_key, struct slice *ns, struct slice *name)
+{
+    uint64_t prefix;
+
+    return store_key_split(row_key, &prefix, ns, name) == STATUS_OK;
+}
+
+/* Gets only the namespace of a row key. False: the key is invalid. */
+static inline bool node_row_namespace(struct slice row_key, struct slice *ns)
+{
+    return node_row_split(row_key, ns, &(struct slice){0});
+}
+
 /* --- node_atomic.c */
 
 /* Joins all writes among the effects from index `first` on into one atomic write. There must be

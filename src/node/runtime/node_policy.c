@@ -124,9 +124,9 @@ enum history_need node_history_need(const struct node *node, struct slice row_ke
                                     const struct crdt_object *object, uint64_t *bit)
 {
     struct slice ns, name;
-    uint64_t prefix, until, gone;
+    uint64_t until, gone;
 
-    if (store_key_split(row_key, &prefix, &ns, &name) != STATUS_OK)
+    if (!node_row_split(row_key, &ns, &name))
         return HISTORY_UNRELATED;
     if (store_name_is_version(name)) {
         *bit = node_history_bit(ns);

@@ -163,11 +163,9 @@ struct write_rows {
 static void write_count(struct node *node, struct slice row_key, struct slice object,
                         bool is_indexed, struct write_rows *out)
 {
-    struct slice ns, name;
-    uint64_t prefix;
+    struct slice ns;
 
-    out->is_explicit = !is_indexed && node->classes != 0 &&
-                       store_key_split(row_key, &prefix, &ns, &name) == STATUS_OK &&
+    out->is_explicit = !is_indexed && node->classes != 0 && node_row_namespace(row_key, &ns) &&
                        node_space_is_together(node, ns);
     out->count = 0;
     out->own_count = is_indexed ? 1 : 2;

@@ -27,9 +27,8 @@ static enum status gather_keep(struct node_task *task, const struct quorum_outpu
     for (uint32_t i = 0; i < done->item_count; i++) {
         struct slice row_key = read_slice(&in, read_u16(&in));
         struct row row = {.object = read_slice(&in, read_u32(&in))};
-        uint64_t prefix;
 
-        if (store_key_split(row_key, &prefix, &row.ns, &row.name) != STATUS_OK || row.ns.size == 0)
+        if (!node_row_split(row_key, &row.ns, &row.name) || row.ns.size == 0)
             return STATUS_CORRUPT;
         row_write(&out, &row);
     }

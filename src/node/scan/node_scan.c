@@ -289,12 +289,10 @@ static void scan_page_done(struct node *node, struct node_task *task,
             node_outcome_lacks(&outcome, done->roles[i].id8);
     for (uint32_t i = 0; i < done->item_count; i++) {
         struct slice row_key = read_slice(&in, read_u16(&in));
-        uint64_t prefix;
 
         items[i].object = read_slice(&in, read_u32(&in));
         items[i].is_apart = done->apart[i / 8] >> i % 8 & 1;
-        if (store_key_split(row_key, &prefix, &items[i].ns, &items[i].key) != STATUS_OK ||
-            items[i].ns.size == 0)
+        if (!node_row_split(row_key, &items[i].ns, &items[i].key) || items[i].ns.size == 0)
             outcome.status = STATUS_CORRUPT; /* no row of ours is named so */
     }
     page.item_count = outcome.status == STATUS_OK ? done->item_count : 0;
@@ -419,16 +417,15 @@ static enum status scan_read(struct node *node, uint64_t peer, uint64_t request,
                                 .rows_max = scan->limit,
                                 .bytes_max = scan->bytes};
     uint8_t after_head[STORE_KEY_SIZE_MAX + 1];
-    struct slice ns, key, head = SLICE_NONE;
+    struct slice ns, head = SLICE_NONE;
     enum status status = STATUS_MISSING;
     struct node_read *read;
-    uint64_t prefix;
     uint32_t limit = scan->limit == 0 || scan->limit > SCAN_ROWS_MAX ? SCAN_ROWS_MAX : scan->limit;
 
     range.rows_max = limit;
     if (range.bytes_max > SCAN_BYTES_MAX)
         range.bytes_max = SCAN_BYTES_MAX;
-    if (scan->head.size > 0 && store_key_split(scan->head, &prefix, &ns, &key) != STATUS_OK)
+    if (scan->head.size > 0 && !node_row_namespace(scan->head, &ns))
         return STATUS_BAD;
     if (scan->head.size > 0)
         status = node_row_get(node, scan->head, false, &head);
@@ -502,11 +499,9 @@ static enum status scan_pack(struct node *node, struct node_read *read, const st
     for (uint32_t i = 0; i < event->loaded.count; i++) {
         const struct store_row *row = &event->loaded.rows[i];
         struct slice body, row_ns, name;
-        uint64_t prefix;
 
         if (store_record_open(STORE_OBJ, row->key, row->value, &body) != STATUS_OK ||
-            store_key_split(row->key, &prefix, &row_ns, &name) != STATUS_OK ||
-            node_row_is_quarantined(node, row->key)) {
+            !node_row_split(row->key, &row_ns, &name) || node_row_is_quarantined(node, row->key)) {
             node_row_quarantine(node, row->key);
             return STATUS_CORRUPT;
         }

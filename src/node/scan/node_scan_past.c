@@ -55,10 +55,9 @@ static bool scan_is_final(struct node *node, const struct node_task *task, struc
 {
     struct crdt_object *head = &node->object_a;
     struct slice ns, name;
-    uint64_t prefix;
     bool is_together;
 
-    if (store_key_split(row_key, &prefix, &ns, &name) != STATUS_OK || store_name_is_element(name) ||
+    if (!node_row_split(row_key, &ns, &name) || store_name_is_element(name) ||
         !(place_spaces_is_strong(node->spaces, ns) || txn_is_record(ns)))
         return true;
     is_together = node_space_is_together(node, ns);
