@@ -3,6 +3,7 @@
  * left, or was given up, is not in the picture, and what others say of it neither. */
 #include <stdlib.h>
 
+#include "bisect.h"
 #include "node_admin_impl.h"
 
 #define CELLS_MAX 1200u  /* samples of all peers in one answer: some 25 KB of JSON */
@@ -22,20 +23,10 @@ struct canvas {
 
 static uint32_t canvas_place(const struct canvas *canvas, uint64_t id8)
 {
-    uint32_t low = 0, high = canvas->mesh->peer_count;
+    uint32_t count = canvas->mesh->peer_count, at;
 
-    while (low < high) {
-        uint32_t at = low + (high - low) / 2;
-        uint64_t found = id_prefix(&canvas->peers[at].id);
-
-        if (found == id8)
-            return at;
-        if (found < id8)
-            low = at + 1;
-        else
-            high = at;
-    }
-    return MESH_NONE;
+    BISECT(at, count, id_prefix(&canvas->peers[at].id) < id8);
+    return at < count && id_prefix(&canvas->peers[at].id) == id8 ? at : MESH_NONE;
 }
 
 static void canvas_peers(struct canvas *canvas)

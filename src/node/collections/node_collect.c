@@ -26,7 +26,7 @@ static uint32_t collect_limit(const struct node_group *group)
 
 static struct slice collect_last_path(const struct node_group *group)
 {
-    struct reader in = reader_over(slice_of(group->rows.data, group->rows.size));
+    struct reader in = reader_over(buffer_slice(&group->rows));
     size_t size;
 
     in.at = group->last_row_at;
@@ -219,7 +219,7 @@ static void collect_element(struct node *node, struct slice object, struct resul
 /* Fills the elements of a page, and its context. */
 static void collect_fill(struct node *node, const struct node_group *group, struct result *result)
 {
-    struct slice rows = effects_copy(node->fx, slice_of(group->rows.data, group->rows.size));
+    struct slice rows = effects_copy(node->fx, buffer_slice(&group->rows));
     uint32_t count = group->row_count, limit = collect_limit(group);
     struct result_element *elements = effects_alloc(node->fx, (count + 1) * sizeof(*elements));
     struct reader in = reader_over(rows);

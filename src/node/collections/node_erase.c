@@ -233,7 +233,7 @@ bool node_erase_takes_over(struct node *node, struct node_group *group)
 /* Starts what can be started of the present page; false: nothing can. */
 bool node_erase_step(struct node *node, struct node_group *group)
 {
-    struct reader in = reader_over(slice_of(group->names.data, group->names.size));
+    struct reader in = reader_over(buffer_slice(&group->names));
     struct op op = node_group_op(group, OP_DELETE);
 
     node->state.erase->done = group->oks;
@@ -262,7 +262,7 @@ bool node_erase_step(struct node *node, struct node_group *group)
     }
     op = node_group_op(group, OP_LIST);
     op.list.prefix = group->parent->op.erase.prefix;
-    op.list.after = slice_of(group->after.data, group->after.size);
+    op.list.after = buffer_slice(&group->after);
     op.list.limit = ERASE_PAGE;
     op.list.with_unsettled = node_is_ordered(node, op.ns);
     op.list.cursor.stamp = 1; /* nobody will watch from here */

@@ -54,7 +54,7 @@ bool node_group_scan(struct node *node, struct node_group *group, uint32_t limit
 {
     struct op op = node_group_op(group, OP_SCAN);
 
-    op.scan.after = slice_of(group->after.data, group->after.size);
+    op.scan.after = buffer_slice(&group->after);
     op.scan.limit = limit;
     return node_group_child(node, group, &op);
 }
@@ -219,7 +219,7 @@ bool node_sweep_step(struct node *node, struct node_group *group)
 
     if (group->after.size == 0)
         return sweep_begin(node, group, SLICE_NONE);
-    in = reader_over(slice_of(group->names.data, group->names.size));
+    in = reader_over(buffer_slice(&group->names));
     in.at = group->name_at;
     if (reader_left(&in) > 0) {
         struct slice name = read_slice(&in, read_u16(&in));

@@ -152,7 +152,7 @@ static void values_list_next(struct node *node, struct node_group *group)
 
 bool node_values_step(struct node *node, struct node_group *group)
 {
-    struct reader in = reader_over(slice_of(group->names.data, group->names.size));
+    struct reader in = reader_over(buffer_slice(&group->names));
     struct op op = node_group_op(group, OP_GET);
     bool is_read;
 
@@ -190,8 +190,8 @@ bool node_values_step(struct node *node, struct node_group *group)
 static struct result_item *values_items(struct node *node, const struct node_group *group)
 {
     struct result_item *items = effects_alloc(node->fx, (group->row_count + 1) * sizeof(*items));
-    struct slice names = effects_copy(node->fx, slice_of(group->names.data, group->names.size));
-    struct slice rows = effects_copy(node->fx, slice_of(group->rows.data, group->rows.size));
+    struct slice names = effects_copy(node->fx, buffer_slice(&group->names));
+    struct slice rows = effects_copy(node->fx, buffer_slice(&group->rows));
     struct reader in = reader_over(names);
     struct values_row row;
 

@@ -11,6 +11,7 @@
  * they are not, only the floor rises. */
 #include <stdlib.h>
 
+#include "bisect.h"
 #include "node_watch_impl.h"
 
 #define LINGER_US INSTANT_S(60)
@@ -102,15 +103,8 @@ uint64_t node_watch_log_add(struct node *node, const struct node_watch_row *row)
 const struct node_watch_row *node_watch_log_next(struct node *node, uint64_t stamp)
 {
     struct node_watch_log *log = &node->state.watches->log;
-    uint32_t low = 0, high = log->count;
+    uint32_t at;
 
-    while (low < high) {
-        uint32_t middle = (low + high) / 2;
-
-        if (log_at(log, middle)->stamp > stamp)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return low < log->count ? log_at(log, low) : NULL;
+    BISECT(at, log->count, log_at(log, at)->stamp <= stamp);
+    return at < log->count ? log_at(log, at) : NULL;
 }

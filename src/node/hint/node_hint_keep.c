@@ -48,7 +48,7 @@ static void keep_row(struct node *node, const struct hint *hint, struct store_ro
 void node_hint_save(struct node *node)
 {
     struct node_hints *hints = node->state.hints;
-    struct reader in = reader_over(slice_of(hints->gone.data, hints->gone.size));
+    struct reader in = reader_over(buffer_slice(&hints->gone));
     struct store_row *rows;
     struct hint *hint = NULL;
     uint32_t count = 0;

@@ -12,7 +12,7 @@ static void chunks_inline(struct node *node, struct node_task *task);
 static bool chunks_find(void *context, const uint8_t name[CHUNK_NAME_SIZE], struct slice *bytes)
 {
     struct past *past = context;
-    struct reader in = reader_over(slice_of(past->results.data, past->results.size));
+    struct reader in = reader_over(buffer_slice(&past->results));
 
     while (reader_left(&in) > 0) {
         struct slice known = read_slice(&in, CHUNK_NAME_SIZE);

@@ -85,8 +85,8 @@ static void key_scan(struct node *node, struct node_task *task, enum stage stage
 
     past->stage = (uint8_t)stage;
     op.scan.rows = SCAN_VERSIONS;
-    op.scan.after = time ? node_version_prefix(task->op.key, *time, name)
-                         : slice_of(past->after.data, past->after.size);
+    op.scan.after =
+        time ? node_version_prefix(task->op.key, *time, name) : buffer_slice(&past->after);
     op.scan.limit = task->op.kind == OP_VERSIONS ? task->op.versions.limit + ROWS_FEW
                     : time                       ? ROWS_FEW
                                                  : SCAN_ROWS_MAX;

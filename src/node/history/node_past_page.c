@@ -163,7 +163,7 @@ static void page_read_heads(struct node *node, struct node_task *task)
                                    .limit = op.list.limit,
                                    .is_raw = true};
         if (past->after.size > 0) { /* no key of the previous page existed at that time */
-            op.list.after = slice_of(past->after.data, past->after.size);
+            op.list.after = buffer_slice(&past->after);
             op.list.limit = op.list.limit > LIST_LIMIT_DEFAULT ? op.list.limit : LIST_LIMIT_DEFAULT;
         }
     }
@@ -287,7 +287,7 @@ static void page_reply_scan(struct node *node, struct node_task *task, struct re
     page->has_misdated = past->has_misdated;
     page->partition = past->partition;
     page->partition_count = past->partition_count;
-    page->next = effects_copy(node->fx, slice_of(past->after.data, past->after.size));
+    page->next = effects_copy(node->fx, buffer_slice(&past->after));
     if (past->at < past->rows.size) {
         uint64_t prefix = node_key_prefix(node, last->ns, last->key);
 

@@ -79,7 +79,7 @@ void node_purge_begin(struct node *node, struct node_task *task)
         op.at = 0;
         op.consistency = CONSISTENCY_ALL;
         op.scan.rows = SCAN_WHOLE_KEY;
-        op.scan.after = slice_of(past->after.data, past->after.size);
+        op.scan.after = buffer_slice(&past->after);
     }
     node_past_child(node, task, &op, purge_heard, 0);
 }

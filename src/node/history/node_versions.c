@@ -90,7 +90,7 @@ static struct slice versions_token(struct node *node, uint32_t writer)
 void node_versions_reply(struct node *node, struct node_task *task, const struct dot *next)
 {
     const struct past *past = task->past;
-    struct reader metas = reader_over(slice_of(past->rows.data, past->rows.size));
+    struct reader metas = reader_over(buffer_slice(&past->rows));
     struct result_version *items = effects_alloc(node->fx, past->results.size + 1);
     struct result *result;
 

@@ -300,7 +300,7 @@ static bool walk_answer(struct node *node, const struct node_log *log, const str
                         struct node_task *task, struct slice bound)
 {
     const struct walk_key *changed = walk_sort_changed(node, walk, bound);
-    struct reader found = reader_over(slice_of(walk->found.data, walk->found.size));
+    struct reader found = reader_over(buffer_slice(&walk->found));
     size_t most = REPLY_FIXED + walk->found.size + (walk->changed.count + 1) * (2 + KEY_SIZE_MAX);
     struct writer out = effects_writer(node->fx, instant_min(most, VALUE_SIZE_MAX)), head = out;
     uint64_t wall_ms = node_wall_ms(node), values = 0;

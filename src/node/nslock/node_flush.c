@@ -124,7 +124,7 @@ static bool flush_is_walked(const struct nslock_flush *flush)
 /* Returns whether the walk has passed a key, which is then deleted or in `deleting`. */
 static bool flush_has_passed(const struct nslock_flush *flush, struct slice ns, struct slice key)
 {
-    struct reader in = reader_over(slice_of(flush->listed.keys.data, flush->listed.keys.size));
+    struct reader in = reader_over(buffer_slice(&flush->listed.keys));
     struct nslock_scope later = {.names = flush->names};
     struct slice next_ns, next_key;
 
@@ -135,7 +135,7 @@ static bool flush_has_passed(const struct nslock_flush *flush, struct slice ns, 
     if (flush_take(&in, &next_ns, &next_key) && slice_equal(ns, next_ns))
         return slice_compare(key, next_key) < 0;
     if (flush->after.size > 0 && slice_equal(ns, node_nslock_next_name(&later.names)))
-        return slice_compare(key, slice_of(flush->after.data, flush->after.size)) <= 0;
+        return slice_compare(key, buffer_slice(&flush->after)) <= 0;
     return !node_nslock_has_key(&later, ns, key);
 }
 
@@ -268,7 +268,7 @@ static void flush_list(struct node *node, struct nslock_holder *holder)
     struct op op = {.kind = OP_LIST,
                     .ns = node_nslock_next_name(&names),
                     .list = {.prefix = holder->scope.prefix,
-                             .after = slice_of(flush->after.data, flush->after.size),
+                             .after = buffer_slice(&flush->after),
                              .cursor.stamp = 1, /* no watch continues from here */
                              .limit = FLUSH_PAGE}};
     struct node_task *child;
@@ -288,7 +288,7 @@ static void flush_delete_next(struct node *node, struct nslock_holder *holder,
                               struct flush_queue *queue)
 {
     struct nslock_flush *flush = holder->flush;
-    struct reader in = reader_over(slice_of(queue->keys.data, queue->keys.size));
+    struct reader in = reader_over(buffer_slice(&queue->keys));
     struct op op = {.kind = OP_DELETE, .kv.time = holder->time};
     bool is_urgent = queue == &flush->urgent;
     struct node_task *child;
@@ -351,7 +351,7 @@ enum status node_flush_step(struct node *node, struct nslock_holder *holder)
     if (flush->status != STATUS_OK)
         return flush->status;
     if (flush->clean.size > 0)
-        node_nslock_announce(node, holder, slice_of(flush->clean.data, flush->clean.size));
+        node_nslock_announce(node, holder, buffer_slice(&flush->clean));
     flush->clean.size = 0;
     if (node->now < flush->retry_at)
         node_wake_by(node, SUBSYSTEM_NSLOCKS, flush->retry_at);

@@ -193,9 +193,8 @@ static bool lease_wants_op(struct node *node, struct nslock_lease *lease, const 
 
 static void lease_send_wanted(struct node *node, struct nslock_lease *lease)
 {
-    struct message message = {
-        .kind = MESSAGE_NSLOCKED,
-        .nslocked = {.id = lease->id, .keys = slice_of(lease->wanted.data, lease->wanted.size)}};
+    struct message message = {.kind = MESSAGE_NSLOCKED,
+                              .nslocked = {.id = lease->id, .keys = buffer_slice(&lease->wanted)}};
 
     if (lease->wanted.size == 0)
         return;
@@ -619,7 +618,7 @@ static void lease_polled(struct node *node, uint64_t holder, const struct messag
                                                              lease_is_drained(node, lease),
                                                .saved = poll->saves ? (uint8_t)lease_save(node) : 0,
                                                .offset = lease->logged,
-                                               .keys = slice_of(lease->log.data, lease->log.size)};
+                                               .keys = buffer_slice(&lease->log)};
     if (reply.nslocked.is_drained)
         reply.nslocked.time = node_nslock_next_time(node, &lease->scope, 0);
     if (holder == node->self)

@@ -220,7 +220,7 @@ static void snapshot_child(struct node *node, struct nslock_holder *holder, stru
         op.kv.is_fresh = true;
     else
         op.list = (struct op_list){.prefix = holder->op.list.prefix,
-                                   .after = slice_of(snapshot->after.data, snapshot->after.size),
+                                   .after = buffer_slice(&snapshot->after),
                                    .cursor.stamp = 1, /* no watch continues from here */
                                    .limit = LIST_LIMIT_MAX};
     child = node_own_task(node, &op, node->now + PAUSED_MAX_US);
@@ -238,7 +238,7 @@ static void snapshot_child(struct node *node, struct nslock_holder *holder, stru
 static void snapshot_read(struct node *node, struct nslock_holder *holder)
 {
     struct nslock_snapshot *snapshot = holder->snapshot;
-    struct reader in = reader_over(slice_of(snapshot->reading.data, snapshot->reading.size));
+    struct reader in = reader_over(buffer_slice(&snapshot->reading));
 
     in.at = snapshot->read_at;
     while (reader_left(&in) > 0 && snapshot->open < DOUBT_READS_MAX &&
@@ -310,7 +310,7 @@ static void snapshot_add(struct node *node, struct result_list *list, struct res
 static void snapshot_reply(struct node *node, struct nslock_holder *holder)
 {
     const struct nslock_snapshot *snapshot = holder->snapshot;
-    struct reader in = reader_over(slice_of(snapshot->walk.data, snapshot->walk.size));
+    struct reader in = reader_over(buffer_slice(&snapshot->walk));
     struct result_list *list =
         &node_reply_client(node, &holder->op, holder->asker, &(struct node_outcome){0})->list;
     size_t most = (size_t)snapshot->walked + snapshot->doubts.count;

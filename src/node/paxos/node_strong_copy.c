@@ -295,8 +295,7 @@ void node_direct_keep_events(struct direct *direct)
     if (changes.size > 0 && !buffer_append(&direct->events, changes.data, changes.size))
         ensure_unreachable();
     buffer_close(&changes);
-    node_notify_keep(direct->node, direct->task,
-                     slice_of(direct->events.data, direct->events.size));
+    node_notify_keep(direct->node, direct->task, buffer_slice(&direct->events));
     direct->task->events.revision = direct->task->events.packed != NULL;
 }
 

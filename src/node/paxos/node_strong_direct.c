@@ -180,7 +180,7 @@ static void direct_run(struct node *node, struct node_log *log, struct node_task
     if (kept.status == STATUS_OK)
         kept.status = node_direct_commit(&direct, &count);
     if (kept.status == STATUS_OK) {
-        kept.bytes = slice_of(reply.data, reply.size);
+        kept.bytes = buffer_slice(&reply);
         node_task_answer(task, kept.bytes, 1);
         if (node_notify_classes(node, op.ns))
             node_direct_keep_events(&direct);

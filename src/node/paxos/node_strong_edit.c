@@ -75,7 +75,7 @@ enum status node_strong_edit(struct node *node, struct node_task *task, struct c
         answers.bytes.max += ANSWERS_SIZE_MAX - VALUE_SIZE_MAX;
     status = node_strong_run_steps(node, task, node_strong_round(node, task), object, &answers);
     if (status == STATUS_OK || status == STATUS_NOT_MODIFIED)
-        node_task_answer(task, slice_of(answers.bytes.data, answers.bytes.size), answers.revision);
+        node_task_answer(task, buffer_slice(&answers.bytes), answers.revision);
     buffer_close(&answers.bytes);
     return status;
 }

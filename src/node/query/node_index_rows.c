@@ -449,7 +449,7 @@ static void pass_advance(struct node_indexes *indexes, const struct index_page *
     blob_drop(&index->cursor);
     index->visited = page->index.visited;
     if (page->status == STATUS_OK) {
-        index->cursor = blob_keep(slice_of(page->last.data, page->last.size));
+        index->cursor = blob_keep(buffer_slice(&page->last));
         return;
     }
     indexes->version += !index->is_settled;

@@ -227,7 +227,7 @@ static void fetch_mapped(struct node *node, struct sql_job *base)
         run->failure.status = STATUS_NOT_READY; /* the store is being reopened */
     } else if (run) {
         run->gathering.is_mapping = false;
-        node_run_add(node, run, slice_of(job->map.output.data, job->map.output.size));
+        node_run_add(node, run, buffer_slice(&job->map.output));
     }
     buffer_close(&job->map.output);
     free(job);
@@ -237,13 +237,13 @@ static void fetch_mapped(struct node *node, struct sql_job *base)
  */
 static struct slice fetch_batch(const struct buffer *rows)
 {
-    struct reader in = reader_over(slice_of(rows->data, rows->size));
+    struct reader in = reader_over(buffer_slice(rows));
     struct row row;
 
     for (size_t size = 0; row_read(&in, &row) == STATUS_OK; size = in.at)
         if (size >= BATCH_BYTES && !store_name_is_element(row.name))
             return slice_of(rows->data, size);
-    return slice_of(rows->data, rows->size);
+    return buffer_slice(rows);
 }
 
 static void fetch_map(struct node *node, struct sql_run *run, unsigned kind)

@@ -96,7 +96,7 @@ static void gathering_send(struct node *node, struct sql_run *run, struct slice 
             continue;
         ask->is_open = true;
         gathering->open++;
-        message.sql_map.parts = slice_of(ask->parts.data, ask->parts.size);
+        message.sql_map.parts = buffer_slice(&ask->parts);
         if (!node_sql_send(node, ask->peer,
                            &(struct frame){.priority = 1, .request = gathering->request}, &message))
             node_gathering_answered(node, run, ask->peer,

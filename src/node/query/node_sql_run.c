@@ -251,10 +251,10 @@ static void run_send(struct node *node, struct sql_run *run)
     sql->has_rows = true;
     sql->missing = run->missing;
     if (!run->has_columns)
-        sql->columns = effects_copy(node->fx, slice_of(query->columns.data, query->columns.size));
+        sql->columns = effects_copy(node->fx, buffer_slice(&query->columns));
     if (size > 0)
         sql->rows = effects_copy(node->fx, slice_of(query->rows.data + run->sent, size));
-    sql->warnings = effects_copy(node->fx, slice_of(query->warnings.data, query->warnings.size));
+    sql->warnings = effects_copy(node->fx, buffer_slice(&query->warnings));
     run->has_columns = true;
     run->awaits_client = is_more;
     run->sent += size;

@@ -105,7 +105,7 @@ static void batch_settle(struct node *node, struct node_batch *batch)
         struct message message = {.kind = MESSAGE_AE_ITEMS,
                                   .ae_items = {.round = done.round,
                                                .question = done.token,
-                                               .items = slice_of(done.items.data, done.items.size),
+                                               .items = buffer_slice(&done.items),
                                                .is_partial = done.is_partial,
                                                .gc = done.gc}};
 

@@ -130,7 +130,7 @@ static struct op run_list_op(const struct rollback_run *run)
                        .ns = run->op.ns,
                        .at = run->op.at,
                        .list = {.prefix = run->op.rollback.prefix,
-                                .after = rollback_slice(&run->after),
+                                .after = buffer_slice(&run->after),
                                 .cursor.stamp = 1, /* no watch will follow */
                                 .is_raw = true}};
 }

@@ -84,11 +84,6 @@ struct node_rollbacks {
     bool has_work;                                /* some flow may be able to continue */
 };
 
-static inline struct slice rollback_slice(const struct buffer *buffer)
-{
-    return slice_of(buffer->data, buffer->size);
-}
-
 /* --- node_rollback_job.c */
 
 /* Counts a key that is finished. */

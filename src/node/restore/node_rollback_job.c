@@ -54,7 +54,7 @@ static struct result_job *job_of_run(struct node *node, const struct rollback_ru
     uint64_t took_ms = ((run->state == JOB_RUNNING ? node->now : run->ended) - run->began) / 1000u;
 
     *tally = run->tally;
-    tally->names = effects_copy(node->fx, rollback_slice(&run->names));
+    tally->names = effects_copy(node->fx, buffer_slice(&run->names));
     *job = (struct result_job){.kind = JOB_ROLLBACK,
                                .state = run->state,
                                .name = node->config.name,

@@ -191,7 +191,7 @@ static bool key_restore(struct rollback_key *key, flow_step *step)
     struct op *op = rollback_key_op(key, OP_RESTORE, step);
 
     op->restore = (struct op_restore){
-        .rows = rollback_slice(&key->rows), .replace_id = key->at, .has_hidden_rows = true};
+        .rows = buffer_slice(&key->rows), .replace_id = key->at, .has_hidden_rows = true};
     return true;
 }
 
@@ -227,7 +227,7 @@ static bool key_write_root(struct rollback_key *key)
     if (key->request->rollback.is_dry_run)
         return rollback_key_finish(key, STATUS_OK);
     key->rows.size = 0;
-    if (!key_add_past(key, key->name, rollback_slice(&key->past_bytes), key->past.is_live))
+    if (!key_add_past(key, key->name, buffer_slice(&key->past_bytes), key->past.is_live))
         return rollback_key_finish(key, STATUS_MEMORY);
     return key_restore(key, key_root_written);
 }
@@ -308,7 +308,7 @@ static bool key_scan_elements(struct rollback_key *key)
     struct op *op = rollback_key_op(key, OP_SCAN, key_elements_read);
 
     op->at = key->at;
-    op->scan = (struct op_scan){.after = rollback_slice(&key->after), .with_absent = true};
+    op->scan = (struct op_scan){.after = buffer_slice(&key->after), .with_absent = true};
     return true;
 }
 
@@ -317,12 +317,12 @@ static bool key_scan_elements(struct rollback_key *key)
 static bool key_compare(struct rollback_key *key, struct slice present_bytes, bool rewrites)
 {
     struct node *node = key->flow.context;
-    struct slice past = rollback_slice(&key->past_bytes);
+    struct slice past = buffer_slice(&key->past_bytes);
 
     if (!key_keep(&key->present_bytes, present_bytes))
         return rollback_key_finish(key, STATUS_MEMORY);
     if (!rollback_row_read(node, past, &key->past) ||
-        !rollback_row_read(node, rollback_slice(&key->present_bytes), &key->present))
+        !rollback_row_read(node, buffer_slice(&key->present_bytes), &key->present))
         return rollback_key_finish(key, STATUS_CORRUPT);
     if (key->present.is_in_transaction) /* its value may be about to change */
         return rollback_key_finish(key, STATUS_CONFLICT);

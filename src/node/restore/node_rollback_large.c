@@ -54,7 +54,7 @@ static bool chunks_next(struct rollback_key *key)
 
     if (key->rows.size > (is_last ? 0 : SCAN_BYTES_MAX / 2)) {
         rollback_key_op(key, OP_RESTORE, chunks_written)->restore =
-            (struct op_restore){.rows = rollback_slice(&key->rows)};
+            (struct op_restore){.rows = buffer_slice(&key->rows)};
         return true;
     }
     if (is_last)

@@ -137,7 +137,7 @@ void node_send_packed(struct node *node, struct node_link *link)
 
     node_acks_send(node, link);
     list_remove(&link->in_packed);
-    plain = slice_of(link->packed.data, link->packed.size);
+    plain = buffer_slice(&link->packed);
     size = plain.size + STREAM_OVERHEAD;
     if (plain.size == 0)
         return;
@@ -181,7 +181,7 @@ bool node_send_frame(struct node *node, struct node_link *link, struct slice pla
 /* Sends over `link` the frames that waited for the handshake of `from`. */
 void node_send_queued(struct node *node, struct node_link *from, struct node_link *link)
 {
-    struct reader in = reader_over(slice_of(from->queue.data, from->queue.size));
+    struct reader in = reader_over(buffer_slice(&from->queue));
 
     while (reader_left(&in) > 0) {
         uint32_t size = read_u32(&in);

@@ -57,10 +57,10 @@ static void list_answer(struct node *node, uint64_t peer, uint64_t request, enum
     struct node_page page = {.status = status};
 
     if (read) {
-        page.items = slice_of(read->rows.data, read->rows.size);
+        page.items = buffer_slice(&read->rows);
         page.is_last = read->is_last;
         page.has_passed = read->has_passed;
-        page.epochs = slice_of(read->epochs.data, read->epochs.size);
+        page.epochs = buffer_slice(&read->epochs);
     }
     node_page_answer(node, peer, request, &page);
 }

@@ -480,7 +480,7 @@ void node_scan_asked(struct node *node, uint64_t peer, const struct frame *frame
 /* Appends the head in read->rows if it sorts before `row_key`, or if that is empty. */
 static void scan_pack_head(struct node_read *read, struct slice row_key, struct writer *out)
 {
-    struct reader in = reader_over(slice_of(read->rows.data, read->rows.size));
+    struct reader in = reader_over(buffer_slice(&read->rows));
     int order = row_key.size > 0 ? slice_compare(read_slice(&in, read_u16(&in)), row_key) : -1;
 
     if (order < 0)

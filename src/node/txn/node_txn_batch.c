@@ -178,14 +178,14 @@ struct slice node_script_request(struct node *node, const struct list *scripts,
         steps.size = 0;
         for (const struct script_part *own = copies[i]->parts; own && is_good; own = own->next)
             is_good = buffer_append(&steps, own->steps.data, own->steps.size);
-        part.then = slice_of(steps.data, steps.size);
+        part.then = buffer_slice(&steps);
         buffer = buffer_reserve(&request, txn_part_size(&part));
         out = writer_over(buffer, buffer ? txn_part_size(&part) : 0);
         txn_part_put(&out, &part);
         request.size += out.size;
         is_good &= buffer != NULL;
     }
-    result = is_good ? effects_copy(node->fx, slice_of(request.data, request.size)) : SLICE_NONE;
+    result = is_good ? effects_copy(node->fx, buffer_slice(&request)) : SLICE_NONE;
     buffer_close(&request);
     buffer_close(&steps);
     return result;

@@ -87,7 +87,7 @@ static void script_answer(struct node *node, struct node_task *task, struct work
     status = node_copy_query(node, copy, part.then, &answers);
     if (status == STATUS_OK || status == STATUS_NOT_MODIFIED) {
         node->state.txns->copies->running++;
-        node_script_reply(node, task, slice_of(answers.data, answers.size), copy->version);
+        node_script_reply(node, task, buffer_slice(&answers), copy->version);
     } else {
         if (status == STATUS_COLD) /* a chunk is not in memory */
             node_copy_evict(node, part.ns, part.key);

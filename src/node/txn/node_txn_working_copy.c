@@ -381,7 +381,7 @@ struct working_copy *node_copy_open(struct node *node, const struct txn_part *pa
         buffer_close(&steps);
         return NULL;
     }
-    load.then = slice_of(steps.data, steps.size);
+    load.then = buffer_slice(&steps);
     out = effects_writer(node->fx, txn_part_size(&load));
     txn_part_put(&out, &load);
     buffer_close(&steps);
@@ -428,7 +428,7 @@ struct slice node_copy_lock_steps(struct node *node, const struct node_txn *txn,
     if (!node->value_type->put_export(&steps, key) || !buffer_append(&steps, buffer, out.size) ||
         (then.size > 0 && !buffer_append(&steps, then.data, then.size)))
         steps.size = 0; /* the key is then not locked */
-    result = effects_copy(node->fx, slice_of(steps.data, steps.size));
+    result = effects_copy(node->fx, buffer_slice(&steps));
     buffer_close(&steps);
     return result;
 }
