@@ -162,10 +162,10 @@ void node_gc_drop(struct node *node, struct gc_round *round)
 {
     for (uint32_t i = 0; i < round->item_count && round->state == GC_ASK; i++)
         if (round->items[i].is_kept)
-            round->bits[i / 8] &= (uint8_t) ~(1u << i % 8);
+            bitmap_clear(round->bits, i);
     for (uint32_t i = 0, at = round->item_count; i < round->mark_count; i++, at++)
         if (round->items[round->marks[i].item].is_kept)
-            round->bits[at / 8] &= (uint8_t) ~(1u << at % 8);
+            bitmap_clear(round->bits, at);
     node_gc_progress(node, round, round->state == GC_PURGE_READ ? GC_PURGE_DROP : GC_DROP);
     round->at = round->end = 0;
     drop_more(node, round);

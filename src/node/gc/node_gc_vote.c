@@ -195,10 +195,10 @@ void node_gc_promised(struct node *node, struct gc_round *round)
     sync_ballot_set(node->sync, round->partition, &round->ballot);
     for (uint32_t i = 0; i < round->item_count; i++)
         if (!round->items[i].is_kept && round->items[i].marks == 0)
-            bits[i / 8] |= (uint8_t)(1u << (i % 8));
+            bitmap_set(bits, i);
     for (uint32_t i = 0, at = round->item_count; i < round->mark_count; i++, at++)
         if (!round->marks[i].is_refused && !round->items[round->marks[i].item].is_kept)
-            bits[at / 8] |= (uint8_t)(1u << (at % 8));
+            bitmap_set(bits, at);
     answer.bits = slice_of(bits, size);
     node_gc_progress(node, round, GC_VOTE);
     round->deadline += VOTE_LONGER_US;

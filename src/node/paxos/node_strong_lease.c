@@ -241,7 +241,7 @@ static void node_leases_mark(struct node *node, uint8_t *partitions)
         if (store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK) {
             uint32_t partition = place_partition(node->place, prefix);
 
-            partitions[partition / 8] |= (uint8_t)(1u << partition % 8);
+            bitmap_set(partitions, partition);
         }
 }
 

@@ -143,8 +143,7 @@ void node_index_changed(struct node *node, struct slice ns, struct slice name, b
          index++) {
         if (!slice_equal(slice_of(index->ns, index->ns_size), ns))
             continue;
-        indexes->changed[changed_bit(indexes, name) / 8] |=
-            (uint8_t)(1u << changed_bit(indexes, name) % 8);
+        bitmap_set(indexes->changed, changed_bit(indexes, name));
         /* Garbage collection and handoff drop rows without looking at their fields. */
         if (is_dropped && ++index->stale % STALE_MIN == 0)
             node_wake_by(node, SUBSYSTEM_SQL, node->now);
@@ -406,7 +405,7 @@ static bool pass_is_raced(struct node *node, const struct index_page *page, stru
         return false;
     name = slice_of(entry.data + ENTRY_PREFIX, entry.size - ENTRY_PREFIX);
     bit = changed_bit(indexes, name);
-    return indexes->changed[bit / 8] >> bit % 8 & 1 ||
+    return bitmap_has(indexes->changed, bit) ||
            store_pending_get(node->pending, page_row_key(page, name, into));
 }
 

@@ -56,7 +56,7 @@ void node_quota_collected(struct node *node, const struct node_collected *collec
 void node_quota_recount(struct node *node, uint32_t partition)
 {
     if (node->state.quotas)
-        node->state.quotas->wanted[partition / 8] |= (uint8_t)(1u << partition % 8);
+        bitmap_set(node->state.quotas->wanted, partition);
 }
 
 /* --- a partition */
@@ -151,9 +151,9 @@ void node_quota_count(struct node *node)
     for (uint32_t i = 0; !quotas->walk.is_running && i < partitions; i++) {
         uint32_t p = (quotas->walk.partition + i) % partitions;
 
-        if (!(quotas->wanted[p / 8] >> p % 8 & 1))
+        if (!bitmap_has(quotas->wanted, p))
             continue;
-        quotas->wanted[p / 8] &= (uint8_t) ~(1u << p % 8);
+        bitmap_clear(quotas->wanted, p);
         for (uint32_t k = 0; k < quotas->count; k++)
             quotas->items[k].found = 0;
         node_walk_start(node, &quotas->walk, &kind, p, 0);

@@ -24,7 +24,7 @@ enum used_kind {
 
 bool node_quota_is_ours(const struct node_quotas *quotas, uint32_t partition)
 {
-    return quotas->ours[partition / 8] >> partition % 8 & 1;
+    return bitmap_has(quotas->ours, partition);
 }
 
 void node_quota_change(struct node_quotas *quotas, struct node_quota *quota, uint32_t partition,
@@ -109,7 +109,7 @@ static void sum_divide(struct node *node, uint64_t basis)
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
         if (!sum_speaks(node, p))
             continue;
-        quotas->ours[p / 8] |= (uint8_t)(1u << p % 8);
+        bitmap_set(quotas->ours, p);
         for (uint32_t i = 0; i < quotas->count; i++)
             sum_shift(&quotas->items[i], quotas->items[i].bytes[p]);
     }

@@ -23,7 +23,7 @@
 
 static bool handoff_is_stuck(const struct node_handoffs *handoffs, uint32_t partition)
 {
-    return handoffs->stuck[partition / 8] >> (partition % 8) & 1;
+    return bitmap_has(handoffs->stuck, partition);
 }
 
 /* Tells whether others own a partition; in another cell: they had it all before we parted. */
@@ -93,8 +93,7 @@ void node_handoff_changed(struct node *node, struct node_handoff *handoff)
  * dropped, until a start does not count it any more. */
 void node_handoff_stick(struct node *node, struct node_handoff *handoff)
 {
-    node->state.handoffs->stuck[handoff->partition / 8] |=
-        (uint8_t)(1u << (handoff->partition % 8));
+    bitmap_set(node->state.handoffs->stuck, handoff->partition);
     handoff->drop = DROP_NONE;
     handoff->is_active = false;
 }

@@ -56,7 +56,7 @@ static bool owed_mark_changed(struct node *node)
         uint32_t hash = owed_hash_owners(node, p);
 
         if (hash != 0 && hash != owed->owners[p] && (p < owed->known || owed->is_changed))
-            owed->partitions[p / 8] |= (uint8_t)(1u << p % 8);
+            bitmap_set(owed->partitions, p);
         owed->owners[p] = hash;
         is_any |= owed->partitions[p / 8] != 0;
     }
@@ -106,8 +106,7 @@ static void node_owed_row(struct node *node, struct slice key, struct slice body
 
 bool node_owed_is_settled(struct node *node, uint32_t partition)
 {
-    return !node->state.owed->is_changed &&
-           !(node->state.owed->partitions[partition / 8] >> partition % 8 & 1);
+    return !node->state.owed->is_changed && !bitmap_has(node->state.owed->partitions, partition);
 }
 
 /* Called each second: queries the peers that have not confirmed their handoff. */

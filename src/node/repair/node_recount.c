@@ -20,7 +20,7 @@ static void recount_wait(struct node *node, uint64_t delay)
 void node_recount_want(struct node *node, uint32_t partition)
 {
     ensure(partition < place_partition_max(node->place));
-    node->state.recount->wanted[partition / 8] |= (uint8_t)(1u << partition % 8);
+    bitmap_set(node->state.recount->wanted, partition);
     if (partition < node->state.recount->next)
         node->state.recount->next = partition;
     if (!node->state.recount->walk.is_running)
@@ -34,7 +34,7 @@ static bool node_recount_is_running(const struct node *node, uint32_t partition)
 
 bool node_recount_is_due(const struct node *node, uint32_t partition)
 {
-    return node->state.recount->wanted[partition / 8] >> partition % 8 & 1 ||
+    return bitmap_has(node->state.recount->wanted, partition) ||
            node_recount_is_running(node, partition);
 }
 
@@ -66,7 +66,7 @@ void node_recount_all(struct node *node)
     node->keys = node->bytes = node->siblings = 0;
     node_sizes_reset(node, true);
     for (uint32_t p = 0; p < place_partition_max(node->place); p++) {
-        node->state.recount->unknown[p / 8] |= (uint8_t)(1u << p % 8);
+        bitmap_set(node->state.recount->unknown, p);
         node->unknown_count++;
         node_recount_want(node, p);
     }
@@ -150,7 +150,7 @@ static void recount_end(struct node *node)
     node->keys = node->keys + after > before ? node->keys + after - before : 0;
     node->bytes += was_unknown ? recount->bytes : 0;
     node->siblings += was_unknown ? recount->split : 0;
-    node->state.recount->unknown[p / 8] &= (uint8_t) ~(1u << p % 8);
+    bitmap_clear(node->state.recount->unknown, p);
     node->unknown_count -= was_unknown;
     node_sizes_counted(node, p);
     node_trace(node, TRACE_RECOUNTED, p, before, after);
@@ -188,13 +188,13 @@ static void recount_next(struct node *node)
          recount->next++) {
         uint32_t p = recount->next;
 
-        if (!(recount->wanted[p / 8] >> p % 8 & 1))
+        if (!bitmap_has(recount->wanted, p))
             continue;
         if (node_gc_is_dropping(node, p)) {
             recount_wait(node, RECOUNT_AGAIN_US);
             return;
         }
-        recount->wanted[p / 8] &= (uint8_t) ~(1u << p % 8);
+        bitmap_clear(recount->wanted, p);
         recount->dead = recount->split = 0;
         recount->bytes = 0;
         sync_count_begin(node->sync);
@@ -205,7 +205,7 @@ static void recount_next(struct node *node)
 bool node_recount_is_unknown(const struct node *node, uint32_t partition)
 {
     ensure(partition / 8 < sizeof(node->state.recount->unknown));
-    return node->state.recount->unknown[partition / 8] >> partition % 8 & 1;
+    return bitmap_has(node->state.recount->unknown, partition);
 }
 
 static void recount_totals(struct node *node, const struct node_write *done)

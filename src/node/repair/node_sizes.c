@@ -37,14 +37,14 @@ void node_sizes_reset(struct node *node, bool is_missing)
 bool node_sizes_lack(const struct node *node, uint32_t partition)
 {
     return node->state.sizes->missing_count > 0 &&
-           node->state.sizes->missing[partition / 8] >> partition % 8 & 1;
+           bitmap_has(node->state.sizes->missing, partition);
 }
 
 void node_sizes_counted(struct node *node, uint32_t partition)
 {
     if (!node_sizes_lack(node, partition))
         return;
-    node->state.sizes->missing[partition / 8] &= (uint8_t) ~(1u << partition % 8);
+    bitmap_clear(node->state.sizes->missing, partition);
     node->state.sizes->missing_count--;
 }
 

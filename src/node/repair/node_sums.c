@@ -118,7 +118,7 @@ static void sums_page(struct node *node, uint32_t page, const uint8_t *leased,
 
         write_bytes(&out, sum.bytes, sizeof(sum.bytes));
         write_u32(&out, rows);
-        write_u32(&out, sync_dead(node->sync, p) | (leased[p / 8] >> p % 8 & 1 ? SUMS_LEASED : 0));
+        write_u32(&out, sync_dead(node->sync, p) | (bitmap_has(leased, p) ? SUMS_LEASED : 0));
         write_u64(&out, node_gc_due(node, p));
     }
     node_persist_row(node, row, row->key, writer_done(&out));

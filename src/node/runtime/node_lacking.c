@@ -37,17 +37,17 @@ void node_lack(struct node *node, uint32_t partition)
     ensure(partition / 8 < sizeof(node->state.lacking->own));
     node->is_life_due |= !node_lacks(node, partition);
     node->is_lacking = true;
-    node->state.lacking->own[partition / 8] |= (uint8_t)(1u << partition % 8);
+    bitmap_set(node->state.lacking->own, partition);
 }
 
 bool node_lacks(const struct node *node, uint32_t partition)
 {
-    return node->is_lacking && node->state.lacking->own[partition / 8] >> partition % 8 & 1;
+    return node->is_lacking && bitmap_has(node->state.lacking->own, partition);
 }
 
 void node_lack_end(struct node *node, uint32_t partition)
 {
-    node->state.lacking->own[partition / 8] &= (uint8_t) ~(1u << partition % 8);
+    bitmap_clear(node->state.lacking->own, partition);
 }
 
 void node_lack_none(struct node *node)
@@ -91,7 +91,7 @@ static void available_find_lagging(struct node *node, struct node_lacking *state
     for (uint32_t p = 0; node->place && p < place_partition_count(node->place); p++) {
         if (!available_is_lagging(node, p))
             continue;
-        state->lagging[p / 8] |= (uint8_t)(1u << p % 8);
+        bitmap_set(state->lagging, p);
         state->lagging_digest = hash_xxh64(state->lagging_digest, &p, sizeof(p));
     }
 }
@@ -255,10 +255,9 @@ bool node_available_lacks(const struct node *node, uint64_t id8, uint32_t partit
     const struct lacking_report *report;
 
     if (id8 == node->self)
-        return node_lacks(node, partition) ||
-               node->state.lacking->lagging[partition / 8] >> partition % 8 & 1;
+        return node_lacks(node, partition) || bitmap_has(node->state.lacking->lagging, partition);
     report = available_report_of(node, id8);
-    return report && report->partitions[partition / 8] >> partition % 8 & 1;
+    return report && bitmap_has(report->partitions, partition);
 }
 
 bool node_available_is_recovering(const struct node *node, uint64_t id8)

@@ -53,6 +53,22 @@
 #define NODE_SYS_MEMBER "member/"    /* names of rows of `sys` begin with it */
 #define NODE_SYS_PLACE "place/"
 
+/* Test, set and clear one bit of a bitmap, such as a map of partitions. */
+static inline bool bitmap_has(const uint8_t *bits, size_t at)
+{
+    return bits[at / 8] >> at % 8 & 1;
+}
+
+static inline void bitmap_set(uint8_t *bits, size_t at)
+{
+    bits[at / 8] |= (uint8_t)(1u << at % 8);
+}
+
+static inline void bitmap_clear(uint8_t *bits, size_t at)
+{
+    bits[at / 8] &= (uint8_t) ~(1u << at % 8);
+}
+
 /* What a MESH is about. */
 enum mesh_about {
     MESH_KEYS = 1,     /* by live copies: node_copies.c */

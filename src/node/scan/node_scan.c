@@ -291,7 +291,7 @@ static void scan_page_done(struct node *node, struct node_task *task,
         struct slice row_key = read_slice(&in, read_u16(&in));
 
         items[i].object = read_slice(&in, read_u32(&in));
-        items[i].is_apart = done->apart[i / 8] >> i % 8 & 1;
+        items[i].is_apart = bitmap_has(done->apart, i);
         if (!node_row_split(row_key, &items[i].ns, &items[i].key) || items[i].ns.size == 0)
             outcome.status = STATUS_CORRUPT; /* no row of ours is named so */
     }

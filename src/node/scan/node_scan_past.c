@@ -85,7 +85,7 @@ struct slice node_scan_withhold(struct node *node, const struct node_task *task,
         struct slice row_key = read_slice(&in, read_u16(&in));
         struct slice row = read_slice(&in, read_u32(&in));
 
-        if (!scan_is_final(node, task, row_key, row, done->apart[i / 8] >> i % 8 & 1))
+        if (!scan_is_final(node, task, row_key, row, bitmap_has(done->apart, i)))
             row = slice_text(DOUBT);
         write_u16(&out, (uint16_t)row_key.size);
         write_slice(&out, row_key);
