@@ -243,7 +243,7 @@ void node_gc_settle_row(struct node *node, struct node_task *task, enum status s
     struct crdt_object *object = &node->object_a;
     uint8_t key[STORE_KEY_SIZE_MAX];
     uint8_t *room = effects_alloc(node->fx, CRDT_COUNTER_ROOM);
-    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, key);
+    struct slice row_key = node_task_key(task, key);
 
     ensure(task->kind == TASK_SETTLE);
     if (status == STATUS_OK && !node_row_is_quarantined(node, row_key) &&

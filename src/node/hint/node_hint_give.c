@@ -120,9 +120,7 @@ void node_hint_row(struct node *node, struct node_task *task, enum status status
     ensure(task->kind == TASK_HINT);
     if (node_gc_is_new(node, partition, task->origin))
         put.put_obj.ballot = node_sloppy_says(node, partition, ballot);
-    if (status == STATUS_MISSING ||
-        node_row_is_misplaced(node,
-                              store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room)))
+    if (status == STATUS_MISSING || node_row_is_misplaced(node, node_task_key(task, room)))
         node_hint_ended(node, task, STATUS_OK); /* collected, or handed over: nobody needs it */
     else if (status != STATUS_OK || !node_send(node, task->origin, &head, &put))
         node_hint_ended(node, task, status != STATUS_OK ? status : STATUS_UNREACHABLE);
@@ -141,7 +139,7 @@ bool node_hint_answered(struct node *node, uint64_t peer, uint64_t request, enum
 void node_hint_ended(struct node *node, struct node_task *task, enum status status)
 {
     SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
-    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
+    struct slice row_key = node_task_key(task, room);
     struct hint *hint =
         node->state.hints ? hint_find(node->state.hints->books, task->origin, row_key) : NULL;
     struct hint_owner *owner = hint ? hint->owner : NULL;

@@ -254,9 +254,8 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
         node_task_pause(node, task); /* it would go with the rows of before */
         return;
     }
-    if (!node_coord_found(node, task,
-                          store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room),
-                          status == STATUS_OK ? &row : NULL, &before))
+    if (!node_coord_found(node, task, node_task_key(task, room), status == STATUS_OK ? &row : NULL,
+                          &before))
         status = STATUS_CORRUPT;
     /* A damaged row can be replaced, unless it holds this peer's totals of a counter. */
     if (status == STATUS_CORRUPT ? node_update_commits_first(task)

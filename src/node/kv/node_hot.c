@@ -111,7 +111,7 @@ void node_hot_answered(struct node *node, const struct node_task *task,
 
     if (task->kind != TASK_CLIENT || task->op.key.size == 0)
         return;
-    row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
+    row_key = node_task_key(task, room);
     key = hot_place(node->state.hot->keys, row_key);
     if (!hot_is(key, row_key))
         return;

@@ -119,7 +119,7 @@ bool node_local_set(struct node *node, struct node_task *task, struct node_outco
 {
     struct crdt_object *object = &node->object_a;
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
-    struct slice row, row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
+    struct slice row, row_key = node_task_key(task, buffer);
     struct hash16 before;
     enum status status;
 

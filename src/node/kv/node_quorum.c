@@ -164,8 +164,7 @@ static bool quorum_brings_nothing(struct node *node, const struct node_task *tas
     struct crdt_object *ours = &node->object_a, *theirs = &node->object_b;
     SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
     struct slice row;
-    enum status status = node_row_get(
-        node, store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room), false, &row);
+    enum status status = node_row_get(node, node_task_key(task, room), false, &row);
 
     crdt_object_clear(ours);
     crdt_object_clear(theirs);

@@ -249,7 +249,7 @@ static void replica_merge(struct node *node, struct node_task *task, enum status
     struct crdt_object *ours = &node->object_a, *theirs = &node->object_b;
     struct hash16 before;
     SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
-    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
+    struct slice row_key = node_task_key(task, room);
     bool is_known;
 
     if (task->kind == TASK_QUARANTINE && task->object->size == 0) {
@@ -304,7 +304,7 @@ static void replica_take_moved(struct node *node, struct node_task *task, enum s
 {
     struct crdt_object *ours = &node->object_a, *theirs = &node->object_b;
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
-    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
+    struct slice row_key = node_task_key(task, buffer);
     struct hash16 before;
 
     (void)node_coord_found(node, task, row_key, status == STATUS_OK ? &row : NULL, &before);

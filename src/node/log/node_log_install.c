@@ -240,7 +240,7 @@ void node_log_item_loaded(struct node *node, struct node_task *task, enum status
                           struct slice row)
 {
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
-    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
+    struct slice row_key = node_task_key(task, buffer);
     struct crdt_object *ours = &node->object_a, *theirs = &node->object_b;
     struct slice next = task->op.kv.body;
     struct hash16 before;
@@ -344,7 +344,7 @@ void node_log_tail_loaded(struct node *node, struct node_task *task, enum status
     SCRATCH struct crdt_order order;
     struct crdt_object *object = &node->object_a;
     struct node_log *log = node_log_find(node, task->op.key);
-    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
+    struct slice row_key = node_task_key(task, buffer);
     bool is_busy =
         store_pending_get(node->pending, row_key) || node_log_is_installing(node, log, 0);
     struct log_tail tail;

@@ -31,7 +31,7 @@ static struct node_absent *absent_at(const struct node *node, struct slice row_k
 uint64_t node_strong_absent_promised(const struct node *node, const struct node_task *task)
 {
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
-    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
+    struct slice row_key = node_task_key(task, buffer);
     uint64_t row, promised = node_promised_before(node);
     const struct node_absent *slot = absent_at(node, row_key, &row);
 
@@ -43,7 +43,7 @@ uint64_t node_strong_absent_promised(const struct node *node, const struct node_
 bool node_strong_absent_promise(struct node *node, const struct node_task *task, uint64_t ballot)
 {
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
-    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
+    struct slice row_key = node_task_key(task, buffer);
     struct node_absent *slot, next = {.ballot = ballot};
 
     if (ballot >= node_promised_synced(node) || node_history_is_on(node, task->op.ns) ||

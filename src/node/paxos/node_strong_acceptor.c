@@ -80,12 +80,10 @@ static void acceptor_promise(struct node *node, struct node_task *task, enum sta
     bool is_absent;
 
     if (status == STATUS_OK || status == STATUS_MISSING)
-        status =
-            node_coord_found(node, task,
-                             store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer),
-                             status == STATUS_OK ? &row : NULL, &before)
-                ? STATUS_OK
-                : STATUS_CORRUPT;
+        status = node_coord_found(node, task, node_task_key(task, buffer),
+                                  status == STATUS_OK ? &row : NULL, &before)
+                     ? STATUS_OK
+                     : STATUS_CORRUPT;
     if (status == STATUS_OK && node_gc_is_purging(node, task->hash_prefix))
         status = STATUS_RECOVERING;
     promised = node_strong_promised(node, task);
@@ -178,7 +176,7 @@ static void acceptor_accept(struct node *node, struct node_task *task, enum stat
     struct crdt_object *theirs = &node->object_b;
     struct slice object = task->kind == TASK_PUT ? task->op.kv.body : blob_slice(task->object);
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
-    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
+    struct slice row_key = node_task_key(task, buffer);
     struct hash16 before;
     uint64_t version;
 

@@ -302,11 +302,4 @@ bool node_strong_may_vote(struct node *node, const struct node_task *task);
 /* Returns the round on a task's key, or NULL. */
 struct node_task *node_strong_round(const struct node *node, const struct node_task *task);
 
-/* Returns the row key of a task, written into `buffer`. */
-static inline struct slice strong_key(const struct node_task *task,
-                                      uint8_t buffer[STORE_KEY_SIZE_MAX])
-{
-    return store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
-}
-
 #endif

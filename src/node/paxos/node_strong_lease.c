@@ -214,7 +214,7 @@ static void node_leases_seen(struct node *node, struct slice row_key,
 void node_leases_elapsed(struct node *node, const struct node_task *task, struct table *table)
 {
     SCRATCH uint8_t key[STORE_KEY_SIZE_MAX];
-    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, key);
+    struct slice row_key = node_task_key(task, key);
     const struct lease_table *seen =
         node->state.leases ? map_get(&node->state.leases->tables, row_key) : NULL;
 

@@ -120,7 +120,7 @@ void node_proposer_loaded(struct node *node, struct node_task *round, enum statu
 {
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
     struct hash16 before;
-    bool is_found = node_coord_found(node, round, strong_key(round, buffer),
+    bool is_found = node_coord_found(node, round, node_task_key(round, buffer),
                                      status == STATUS_OK ? &row : NULL, &before);
 
     if (status == STATUS_OK && is_found && round_stays_blocked(node, round)) {

@@ -31,7 +31,7 @@ static struct node_task *round_new(struct node *node, const struct node_task *ta
     list_init(&round->round.parked);
     list_init(&round->round.queue);
     round->hash_prefix = task->hash_prefix;
-    if (map_put(&node->state.strong->rounds, strong_key(task, buffer), round) == STATUS_OK)
+    if (map_put(&node->state.strong->rounds, node_task_key(task, buffer), round) == STATUS_OK)
         return round;
     node_task_end(node, round);
     return NULL;
@@ -282,7 +282,7 @@ static void round_end(struct node *node, struct node_task *round)
            list_is_empty(&round->round.blocked) && list_is_empty(&round->round.parked) &&
            list_is_empty(&round->round.queue));
     node_notify_round(node, round, KEY_EVENT_LOST);
-    (void)map_remove(&node->state.strong->rounds, strong_key(round, buffer));
+    (void)map_remove(&node->state.strong->rounds, node_task_key(round, buffer));
     node_chunks_free(round);
     node_task_end(node, round);
 }

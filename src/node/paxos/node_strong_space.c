@@ -130,7 +130,7 @@ bool node_strong_has_client(const struct node_task *round)
 bool node_strong_only_reads(struct node *node, const struct node_task *round)
 {
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
-    struct slice row_key = store_key_obj(round->hash_prefix, round->op.ns, round->op.key, buffer);
+    struct slice row_key = node_task_key(round, buffer);
 
     return round->round.is_full && round->round.tries >= TRIES_MAX &&
            (round->round.tries - TRIES_MAX) % 2 == 0 && node_strong_may_vote(node, round) &&

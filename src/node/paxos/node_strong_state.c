@@ -19,7 +19,7 @@ uint64_t node_strong_row_id(const struct node *node, const struct node_task *tas
 {
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
 
-    return node_gc_row_id(node, strong_key(task, buffer));
+    return node_gc_row_id(node, node_task_key(task, buffer));
 }
 
 struct strong_chosen *node_strong_chosen(struct node *node, const struct node_task *round,
@@ -90,7 +90,7 @@ struct node_task *node_strong_round(const struct node *node, const struct node_t
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
 
     return node->state.strong->rounds.count > 0
-               ? map_get(&node->state.strong->rounds, strong_key(task, buffer))
+               ? map_get(&node->state.strong->rounds, node_task_key(task, buffer))
                : NULL;
 }
 

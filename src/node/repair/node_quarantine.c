@@ -16,11 +16,6 @@
 #define QUARANTINE_AGAIN_US INSTANT_S(1) /* after owners that did not answer */
 #define QUARANTINE_TIMEOUT_US INSTANT_S(5)
 
-static struct slice quarantine_key(const struct node_task *task, uint8_t room[STORE_KEY_SIZE_MAX])
-{
-    return store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
-}
-
 static struct node_quarantined *quarantine_find(const struct node *node, struct slice row_key)
 {
     return node->quarantined.count > 0 ? map_get(&node->quarantined, row_key) : NULL;
@@ -101,7 +96,7 @@ static void quarantine_release(struct node *node, struct node_quarantined *row)
 void node_quarantine_ended(struct node *node, struct node_task *task, enum status status)
 {
     uint8_t room[STORE_KEY_SIZE_MAX];
-    struct node_quarantined *row = quarantine_find(node, quarantine_key(task, room));
+    struct node_quarantined *row = quarantine_find(node, node_task_key(task, room));
 
     if (node->state.quarantine->tasks > 0)
         node->state.quarantine->tasks--;
@@ -216,7 +211,7 @@ static void quarantine_note(struct node *node, const struct node_task *task,
                             const struct quorum_output *done)
 {
     uint8_t room[STORE_KEY_SIZE_MAX];
-    struct node_quarantined *row = quarantine_find(node, quarantine_key(task, room));
+    struct node_quarantined *row = quarantine_find(node, node_task_key(task, room));
 
     for (uint8_t i = 0; row && i < done->role_count; i++) {
         const struct quorum_role *role = &done->roles[i];
@@ -252,8 +247,8 @@ void node_quarantine_gone(struct node *node, struct node_task *task, enum status
     uint8_t room[STORE_KEY_SIZE_MAX];
 
     if ((status == STATUS_CORRUPT || status == STATUS_MISSING) &&
-        !store_pending_get(node->pending, quarantine_key(task, room)))
-        quarantine_delete(node, quarantine_key(task, room));
+        !store_pending_get(node->pending, node_task_key(task, room)))
+        quarantine_delete(node, node_task_key(task, room));
     node_quarantine_ended(node, task,
                           status == STATUS_COLD || status == STATUS_IO ? status : STATUS_OK);
     node_task_end(node, task);

@@ -154,7 +154,7 @@ void node_batch_row(struct node *node, struct node_task *task, enum status statu
     ensure(batch->is_active && batch->open > 0);
     if (batch->is_give) {
         uint8_t key[STORE_KEY_SIZE_MAX];
-        struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, key);
+        struct slice row_key = node_task_key(task, key);
 
         batch_give(batch, row_key, status == STATUS_OK ? object : SLICE_NONE);
     } else {

@@ -44,7 +44,7 @@ static enum status restore_read(struct node *node, struct node_task *child)
     struct quorum_owner owners[SET_MAX];
     struct quorum_request request;
     uint8_t *until = effects_alloc(node->fx, STORE_KEY_SIZE_MAX + 1);
-    struct slice row_key = store_key_obj(child->hash_prefix, child->op.ns, child->op.key, until);
+    struct slice row_key = node_task_key(child, until);
 
     until[row_key.size] = 0; /* the smallest row key behind it */
     node_coord_request(node, child, &request, owners);

@@ -25,6 +25,12 @@ static inline bool node_row_namespace(struct slice row_key, struct slice *ns)
     return node_row_split(row_key, ns, &(struct slice){0});
 }
 
+/* Returns the row key of a task. `buffer` has STORE_KEY_SIZE_MAX bytes. */
+static inline struct slice node_task_key(const struct node_task *task, uint8_t *buffer)
+{
+    return store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
+}
+
 /* --- node_atomic.c */
 
 /* Joins all writes among the effects from index `first` on into one atomic write. There must be

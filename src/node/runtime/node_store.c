@@ -204,7 +204,7 @@ enum status node_write_row(struct node *node, struct node_task *task, struct sli
                            const struct crdt_object *object, const struct hash16 *before)
 {
     SCRATCH uint8_t key[STORE_KEY_SIZE_MAX];
-    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, key);
+    struct slice row_key = node_task_key(task, key);
     struct write_rows *out = effects_alloc(node->fx, sizeof(*out));
 
     if (node->is_read_only || node->phase != NODE_OPEN)

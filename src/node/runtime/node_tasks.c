@@ -292,7 +292,7 @@ static bool task_wait(struct node *node, struct node_task *task, struct slice ro
 static void task_found_corrupt(struct node *node, const struct node_task *task)
 {
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
-    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
+    struct slice row_key = node_task_key(task, buffer);
 
     node_call_hooks(row_corrupt, node, row_key);
 }
@@ -339,8 +339,7 @@ static bool task_load_root(struct node *node, struct node_task *task)
 void node_task_load(struct node *node, struct node_task *task)
 {
     SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
-    struct slice object,
-        row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
+    struct slice object, row_key = node_task_key(task, room);
     enum status status = STATUS_COLD;
 
     task->old.awaits_version_row = false;

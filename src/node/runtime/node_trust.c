@@ -45,9 +45,7 @@ bool node_task_is_quarantined(const struct node *node, const struct node_task *t
 {
     SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
 
-    return node->quarantined.count > 0 &&
-           node_row_is_quarantined(
-               node, store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room));
+    return node->quarantined.count > 0 && node_row_is_quarantined(node, node_task_key(task, room));
 }
 
 uint32_t node_gc_number(struct node *node, uint64_t hash_prefix)
