@@ -44,17 +44,13 @@ static void spaces_shares(struct node *node, struct spaces_share shares[PREFIX_C
     for (uint32_t p = 0;
          node_is_counted(node) && node->place && p < place_partition_count(node->place); p++) {
         struct spaces_share *share = &shares[place_partition_class(node->place, p)];
-        struct place_owners owners;
         uint32_t rows;
-        int rank;
 
         (void)sync_fingerprint(node->sync, p, &rows);
         if (rows == 0)
             continue;
-        place_owners(node->place, p, &owners);
-        rank = place_owners_find(&owners, node->self);
         share->held += rows;
-        share->owned += rank >= 0 && owners.peers[rank].is_base ? rows : 0;
+        share->owned += node_is_base_owner(node, p) ? rows : 0;
     }
 }
 

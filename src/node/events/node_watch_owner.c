@@ -52,16 +52,6 @@ void node_watch_rewound(struct node *node)
         node_watch_log_restart(node);
 }
 
-static bool owner_is_in_base(struct node *node, uint32_t partition)
-{
-    struct place_owners owners;
-    int at;
-
-    place_owners(node->place, partition, &owners);
-    at = place_owners_find(&owners, node->self);
-    return at >= 0 && owners.peers[at].is_base;
-}
-
 /* --- other peers */
 
 static bool owner_wants(const struct node_peer *peer, struct slice ns, struct slice key)
@@ -159,7 +149,7 @@ static void owner_tell_all(struct node *node, uint32_t partition, struct node_wa
     if (key.size + 1 < name.size && name.data[key.size + 1] == 0)
         return; /* the record of an idempotent write */
     (void)node_watch_layout(node);
-    if (!owner_is_in_base(node, partition))
+    if (!node_is_base_owner(node, partition))
         return;
     row->stamp = node_watch_log_add(node, row);
     list_for_each_safe (&node->state.watches->others, at) {

@@ -95,12 +95,7 @@ static void level_learn(struct node *node, uint64_t peer, uint32_t partition,
 
 static bool level_is_base(struct node *node, uint32_t partition)
 {
-    struct place_owners owners;
-    int rank;
-
-    place_owners(node->place, partition, &owners);
-    rank = place_owners_find(&owners, node->self);
-    return rank >= 0 && owners.peers[rank].is_base;
+    return node_is_base_owner(node, partition);
 }
 
 /* Tells whether our rows are theirs: then none is older, whatever was dropped. */

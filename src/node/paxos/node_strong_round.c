@@ -91,7 +91,6 @@ static void round_unpark_all(struct node_task *round)
 
 void node_round_start(struct node *node, struct node_task *round)
 {
-    struct place_owners owners;
     struct list *link;
 
     ensure(list_is_empty(&round->round.batch));
@@ -99,8 +98,7 @@ void node_round_start(struct node *node, struct node_task *round)
         node_round_idle(node, round);
         return;
     }
-    place_owners(node->place, place_partition(node->place, round->hash_prefix), &owners);
-    if (place_owners_find(&owners, node->self) < 0 ||
+    if (!node_is_owner(node, place_partition(node->place, round->hash_prefix)) ||
         place_prefix_class(node->place, round->hash_prefix) != node_class(node, round->op.ns)) {
         struct list left;
 

@@ -52,11 +52,9 @@ static bool lack_is_untold(struct node *node)
 static bool lack_is_only_replica(struct node *node, uint32_t partition)
 {
     struct place_owners owners;
-    int rank;
 
     place_owners(node->place, partition, &owners);
-    rank = place_owners_find(&owners, node->self);
-    return owners.base_count == 1 && rank >= 0 && owners.peers[rank].is_base;
+    return owners.base_count == 1 && node_is_in_base(node, &owners);
 }
 
 /* Recovery cannot bring back what no other peer has. A store in memory is expected to lose it.

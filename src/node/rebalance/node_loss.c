@@ -100,13 +100,11 @@ unsigned node_loss_in_recovery(struct node *node)
         return 0;
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
         unsigned class = place_partition_class(node->place, p);
-        int rank;
 
         if (!node_lacks(node, p))
             continue;
         place_owners(node->place, p, &owners);
-        rank = place_owners_find(&owners, node->self);
-        if (rank >= 0 && owners.peers[rank].is_base &&
+        if (node_is_in_base(node, &owners) &&
             owners.base_count < place_replicas(node->place, class) &&
             loss_has_majority(node, p, &owners, earlier))
             classes |= 1u << class;

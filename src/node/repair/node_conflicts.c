@@ -70,7 +70,6 @@ void node_conflicts_show(struct node *node, struct result *result)
 {
     struct node_conflicts *conflicts = node->state.conflicts;
     struct result_key *found = effects_alloc(node->fx, (conflicts->count + 1) * sizeof(*found));
-    struct place_owners owners;
     uint64_t prefix;
 
     result->found.items = found;
@@ -78,8 +77,7 @@ void node_conflicts_show(struct node *node, struct result *result)
     for (uint32_t i = 0; node->place && i < conflicts->count; i++) {
         if (!conflicts_is_visible(node, &conflicts->items[i], &found[result->found.count], &prefix))
             continue;
-        place_owners(node->place, place_partition(node->place, prefix), &owners);
-        if (place_owners_find(&owners, node->self) < 0)
+        if (!node_is_owner(node, place_partition(node->place, prefix)))
             continue;
         effects_hold_blob(node->fx, blob_take(conflicts->items[i].row));
         result->found.count++;

@@ -26,14 +26,6 @@ static void take_tell(struct node *node, uint64_t peer, struct slice taken)
         (void)node_send_plain(node, peer, &message);
 }
 
-static bool take_is_ours(struct node *node, uint32_t partition)
-{
-    struct place_owners owners;
-
-    place_owners(node->place, partition, &owners);
-    return place_owners_find(&owners, node->self) >= 0;
-}
-
 /* Sorts offers into those that are taken and those to be pulled, which are kept in order. */
 static void take_sort(struct node *node, struct reader *in, struct writer *taken,
                       struct node_take *take)
@@ -45,7 +37,7 @@ static void take_sort(struct node *node, struct reader *in, struct writer *taken
         struct hash16 ours;
 
         if (in->is_bad || partition >= place_partition_count(node->place) ||
-            !take_is_ours(node, partition))
+            !node_is_owner(node, partition))
             continue;
         ours = sync_fingerprint(node->sync, partition, &rows);
         if (rows == count && memcmp(ours.bytes, sum.data, sizeof(ours.bytes)) == 0) {

@@ -314,6 +314,11 @@ uint64_t node_expiry(const struct node *node, const struct op *op);
 
 /* --- node_owners.c */
 
+/* Return whether this peer is an owner of a partition, or an owner in its base set. */
+bool node_is_owner(struct node *node, uint32_t partition);
+bool node_is_base_owner(struct node *node, uint32_t partition);
+/* Returns whether this peer is in the base set of these owners. */
+bool node_is_in_base(const struct node *node, const struct place_owners *owners);
 /* Fills in a quorum request with the owners of a task's partition. */
 void node_coord_request(struct node *node, struct node_task *task, struct quorum_request *request,
                         struct quorum_owner *room);

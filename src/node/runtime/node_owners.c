@@ -224,4 +224,27 @@ bool node_list_covers(struct node *node, unsigned class, enum consistency consis
     return true;
 }
 
+bool node_is_owner(struct node *node, uint32_t partition)
+{
+    struct place_owners owners;
+
+    place_owners(node->place, partition, &owners);
+    return place_owners_find(&owners, node->self) >= 0;
+}
+
+bool node_is_in_base(const struct node *node, const struct place_owners *owners)
+{
+    int rank = place_owners_find(owners, node->self);
+
+    return rank >= 0 && owners->peers[rank].is_base;
+}
+
+bool node_is_base_owner(struct node *node, uint32_t partition)
+{
+    struct place_owners owners;
+
+    place_owners(node->place, partition, &owners);
+    return node_is_in_base(node, &owners);
+}
+
 const struct node_subsystem node_covers_subsystem = {.state_size = sizeof(struct node_covers)};

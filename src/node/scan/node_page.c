@@ -18,10 +18,7 @@
 /* Tells whether this peer is among the owners of a row. */
 static bool page_owns(struct node *node, uint64_t prefix)
 {
-    struct place_owners owners;
-
-    place_owners(node->place, place_partition(node->place, prefix), &owners);
-    return place_owners_find(&owners, node->self) >= 0;
+    return node_is_owner(node, place_partition(node->place, prefix));
 }
 
 /* Gives a page to whoever asked for it; perhaps it is this peer. */

@@ -6,13 +6,10 @@
 /* Returns whether this peer should have a replica of the key. */
 static bool replica_is_ours(struct node *node, const struct txn_part *part, uint64_t hash_prefix)
 {
-    struct place_owners owners;
-
     if (node->phase != NODE_OPEN || !node->place || node_cell_depth(node) > 0 ||
         !node_space_is_strong(node, part->ns, part->key) || node_lacks_prefix(node, hash_prefix))
         return false;
-    place_owners(node->place, place_partition(node->place, hash_prefix), &owners);
-    return place_owners_find(&owners, node->self) >= 0;
+    return node_is_owner(node, place_partition(node->place, hash_prefix));
 }
 
 bool node_replica_snapshot(struct node *node, const struct txn_part *part,
