@@ -20,11 +20,6 @@ static unsigned copies_level(const struct node_copies *copies, uint32_t partitio
     return copies->levels[partition / 4] >> partition % 4 * 2 & 3;
 }
 
-static bool copies_is_up(struct node *node, uint64_t id8)
-{
-    return id8 == node->self || node_peer_is_reachable(node, id8);
-}
-
 /* Looks at the owners of a partition: who speaks for it, and how many copies are there. */
 static void copies_look(struct node *node, uint32_t partition)
 {
@@ -38,7 +33,7 @@ static void copies_look(struct node *node, uint32_t partition)
     for (uint8_t i = 0; i < owners.base_count; i++) {
         uint64_t id8 = owners.peers[i].id8;
 
-        if (!copies_is_up(node, id8))
+        if (!node_peer_is_up(node, id8))
             continue;
         copies->copies++;
         if (node_available_lacks(node, id8, partition))
@@ -146,7 +141,7 @@ static bool copies_weigh(struct node *node, unsigned class, struct copies_ratio 
             continue;
         place_owners(node->place, p, &owners);
         for (uint8_t i = 0; i < owners.base_count && !is_live; i++)
-            is_live = copies_is_up(node, owners.peers[i].id8) &&
+            is_live = node_peer_is_up(node, owners.peers[i].id8) &&
                       !node_available_lacks(node, owners.peers[i].id8, p);
         live += is_live;
         lost += !is_live && owners.base_count + owners.gone_count > 0;

@@ -133,7 +133,7 @@ struct node_witnesses node_witnesses(struct node *node)
         if (!node_witness_counts(record))
             continue;
         witnesses.total++;
-        witnesses.reachable += id8 == node->self || node_peer_is_reachable(node, id8);
+        witnesses.reachable += node_peer_is_up(node, id8);
     }
     witnesses.majority = witnesses.total > 0 ? witnesses.total / 2 + 1 : 0;
     return witnesses;

@@ -289,7 +289,7 @@ void node_view_count(struct node *node, uint32_t partition, const struct place_o
     for (uint8_t i = 0; i < owners->count; i++) {
         uint64_t id8 = owners->peers[i].id8;
 
-        if (owners->peers[i].is_base && (id8 == node->self || node_peer_is_reachable(node, id8)) &&
+        if (owners->peers[i].is_base && node_peer_is_up(node, id8) &&
             !node_available_lacks(node, id8, partition) &&
             (owners->base_count == 1 || !node_available_misses(node, id8)))
             up++;

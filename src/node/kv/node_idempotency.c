@@ -225,9 +225,8 @@ static bool idempotency_is_over(struct node *node, const struct node_record *cla
 /* Tells whether somebody else may go on with a change under the name that its claim tells. */
 static bool idempotency_is_left(struct node *node, const struct node_record *claim)
 {
-    return claim->dot.stamp > 0 &&
-           (claim->boot == 0 || idempotency_is_over(node, claim) ||
-            !(claim->peer == node->self || node_peer_is_reachable(node, claim->peer)));
+    return claim->dot.stamp > 0 && (claim->boot == 0 || idempotency_is_over(node, claim) ||
+                                    !node_peer_is_up(node, claim->peer));
 }
 
 /* Returns whether a claim on a strong key is so old that its coordinator must have timed
@@ -243,8 +242,7 @@ static bool idempotency_is_stale(const struct node *node, const struct node_task
 
 static void idempotency_wait(struct node *node, struct node_task *task, uint64_t holder)
 {
-    bool is_busy = idempotency_is_mutex(task) &&
-                   (holder == node->self || node_peer_is_reachable(node, holder));
+    bool is_busy = idempotency_is_mutex(task) && node_peer_is_up(node, holder);
     uint64_t pause;
 
     node_trace(node, TRACE_ONCE_WAITS, task->hash_prefix, task->retry.waits, 0);

@@ -49,7 +49,7 @@ static bool retry_may_help(struct node *node, const struct node_task *task)
         return true;
     place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
     for (uint8_t i = 0; i < owners.base_count; i++)
-        if (owners.peers[i].id8 == node->self || node_peer_is_reachable(node, owners.peers[i].id8))
+        if (node_peer_is_up(node, owners.peers[i].id8))
             reachable++;
     return reachable >= quorum_required(needed, owners.base_count) && reachable > 0;
 }

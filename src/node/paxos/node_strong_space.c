@@ -69,7 +69,7 @@ static bool space_lacks_quorum(struct node *node, const struct node_task *task)
 
         if (node_peer_is_full(node, id8)) {
             full++;
-        } else if (id8 == node->self || node_peer_is_reachable(node, id8)) {
+        } else if (node_peer_is_up(node, id8)) {
             base += owners.peers[i].is_base;
             target += owners.peers[i].is_target;
         }

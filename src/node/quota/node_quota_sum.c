@@ -48,7 +48,7 @@ uint64_t node_quota_reporter(struct node *node, uint32_t partition)
     for (uint8_t i = 0; i < owners.base_count; i++) {
         uint64_t id8 = owners.peers[i].id8;
 
-        if (id8 != node->self && !node_peer_is_reachable(node, id8))
+        if (!node_peer_is_up(node, id8))
             continue;
         if (!node_available_is_recovering(node, id8))
             return id8;
@@ -65,8 +65,7 @@ static uint64_t sum_view(struct node *node)
     for (uint32_t i = 0; i < place_count(node->place); i++) {
         uint64_t id8 = id_prefix(&place_at(node->place, i)->id);
 
-        if ((id8 == node->self || node_peer_is_reachable(node, id8)) &&
-            node_available_is_recovering(node, id8))
+        if (node_peer_is_up(node, id8) && node_available_is_recovering(node, id8))
             basis += 2 * id8;
     }
     return basis;

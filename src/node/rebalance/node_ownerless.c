@@ -53,8 +53,7 @@ static uint32_t ownerless_list(struct node *node, struct candidate *list)
         const struct place_record *record = place_at(node->place, i);
         uint64_t id8 = id_prefix(&record->id);
 
-        if (ownerless_rating(record) > 0 &&
-            (id8 == node->self || node_peer_is_reachable(node, id8)))
+        if (ownerless_rating(record) > 0 && node_peer_is_up(node, id8))
             list[count++] = (struct candidate){id8, ownerless_side(node, id8),
                                                ownerless_rating(record), record->weight > 0};
     }

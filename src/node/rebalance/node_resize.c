@@ -12,17 +12,12 @@
  * acknowledged may be missing from the one that remains. */
 #include "node_move_impl.h"
 
-static bool resize_is_up(struct node *node, uint64_t id8)
-{
-    return id8 == node->self || node_peer_is_reachable(node, id8);
-}
-
 /* A peer with a full disk cannot copy its share, so as a future replica it counts as down. */
 static bool resize_can_copy(struct node *node, uint64_t id8)
 {
     if (id8 == node->self)
         return !node->is_full;
-    return resize_is_up(node, id8) && !(swim_find(node->swim, id8)->record->flags & SELF_FULL);
+    return node_peer_is_up(node, id8) && !(swim_find(node->swim, id8)->record->flags & SELF_FULL);
 }
 
 /* Returns whether every partition would have a quorum with this factor, even if all peers that
@@ -92,7 +87,7 @@ static bool resize_is_first(struct node *node)
     for (uint32_t i = 0; i < place_count(node->place); i++) {
         const struct place_record *record = place_at(node->place, i);
 
-        if (record->state == PLACE_ACTIVE && resize_is_up(node, id_prefix(&record->id)))
+        if (record->state == PLACE_ACTIVE && node_peer_is_up(node, id_prefix(&record->id)))
             return id_prefix(&record->id) == node->self;
     }
     return false;
@@ -167,7 +162,7 @@ bool node_resize_has_copied(struct node *node, uint32_t partition)
         return false;
     sources += owners.peers[rank].is_base;
     for (uint8_t i = 0; i < owners.base_count; i++)
-        up += resize_is_up(node, owners.peers[i].id8);
+        up += node_peer_is_up(node, owners.peers[i].id8);
     full = owners.base_count + owners.gone_count;
     needed = full - full / 2; /* N - W + 1 */
     /* One more if possible, because a source may be recovering from the loss of its disk. */

@@ -50,8 +50,7 @@ static bool step_count(struct node *node, uint32_t count[2])
 
         if (record->state == PLACE_OUT)
             continue;
-        are_there &=
-            record->state != PLACE_GONE && (id8 == node->self || node_peer_is_reachable(node, id8));
+        are_there &= record->state != PLACE_GONE && node_peer_is_up(node, id8);
         count[id8 >> (63 - view) & 1]++;
     }
     return are_there;

@@ -347,6 +347,8 @@ void node_peer_remove(struct node *node, struct node_peer *peer);
 bool node_peer_address(struct node *node, uint64_t id8, struct address *address);
 /* Tells whether a peer is there for all we know. */
 bool node_peer_is_reachable(struct node *node, uint64_t id8);
+/* The same, but this peer counts too. */
+bool node_peer_is_up(struct node *node, uint64_t id8);
 /* Returns a peer of the placement list that is down, or 0. */
 uint64_t node_any_down(struct node *node);
 /* Returns whether a peer of the placement list owns partitions, and is this peer or reachable. */

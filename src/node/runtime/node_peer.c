@@ -80,14 +80,19 @@ bool node_peer_is_reachable(struct node *node, uint64_t id8)
            !node_is_blocked(node, id8) && !node_is_too_old(node, view->record->features);
 }
 
+bool node_peer_is_up(struct node *node, uint64_t id8)
+{
+    return id8 == node->self || node_peer_is_reachable(node, id8);
+}
+
 uint64_t node_any_down(struct node *node)
 {
     for (uint32_t i = 0; i < place_count(node->place); i++) {
         const struct place_record *record = place_at(node->place, i);
         uint64_t id8 = id_prefix(&record->id);
 
-        if (record->state != PLACE_OUT && record->state != PLACE_GONE && id8 != node->self &&
-            !node_peer_is_reachable(node, id8))
+        if (record->state != PLACE_OUT && record->state != PLACE_GONE &&
+            !node_peer_is_up(node, id8))
             return id8;
     }
     return 0;
@@ -142,8 +147,7 @@ bool node_owner_is_up(struct node *node, const struct place_record *record)
 {
     uint64_t id8 = id_prefix(&record->id);
 
-    return place_is_in_base(record->state) &&
-           (id8 == node->self || node_peer_is_reachable(node, id8));
+    return place_is_in_base(record->state) && node_peer_is_up(node, id8);
 }
 
 bool node_is_blocked(const struct node *node, uint64_t id8)

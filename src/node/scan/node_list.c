@@ -43,8 +43,7 @@ static void list_ask_all(struct node *node, struct node_task *task,
             place_half(node->place, id8) != place_half(node->place, node->self))
             continue;
         peers[request->peer_count] = id8;
-        reachable[request->peer_count] =
-            !task->op.lock && (id8 == node->self || node_peer_is_reachable(node, id8));
+        reachable[request->peer_count] = !task->op.lock && node_peer_is_up(node, id8);
         if (task->op.lock)
             node_ask_hooks(reachable[request->peer_count], lock_has_member, node, task->op.lock,
                            id8);

@@ -94,7 +94,7 @@ struct txn_owners node_txn_owners(struct node *node, struct slice ns, struct sli
     for (uint8_t i = 0; i < owners.base_count; i++) {
         uint64_t id8 = owners.peers[i].id8;
 
-        if (id8 == node->self || node_peer_is_reachable(node, id8))
+        if (node_peer_is_up(node, id8))
             count.reachable++;
     }
     count.is_first = owners.base_count > 0 && owners.peers[0].id8 == node->self;
