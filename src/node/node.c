@@ -48,9 +48,10 @@ static instant node_first_due(const struct node *node)
  * past therefore returns control to the driver, which serves other events and reads the clocks. */
 static void node_expire(struct node *node)
 {
+    struct node_loop *loop = node->state.loop;
     struct heap_node *first;
 
-    node->state.loop->expired = node->now;
+    loop->expired = node->now;
     if (instant_is_due(swim_deadline(node->swim), node->now))
         swim_expire(node->swim, node->now, node_stamp(node));
     node_settle(node);
@@ -73,9 +74,8 @@ static void node_expire(struct node *node)
         timer->fire(node, timer);
         node_settle(node);
     }
-    node->state.loop->overdue_runs =
-        node_first_due(node) <= node->now + 1 ? node->state.loop->overdue_runs + 1 : 0;
-    if (node->state.loop->overdue_runs == SPIN_RUNS)
+    loop->overdue_runs = node_first_due(node) <= node->now + 1 ? loop->overdue_runs + 1 : 0;
+    if (loop->overdue_runs == SPIN_RUNS)
         node_trace(node, TRACE_TIMER_SPINS, SPIN_RUNS, 0, 0);
 }
 

@@ -231,16 +231,16 @@ static void listen_delayed_free(struct node_channels *channels, struct listen_de
 /* A client has gone. */
 static void node_listen_cancel(struct node *node, ticket asker)
 {
-    struct node_listener *listener = map_get(&node->state.channels->by_ticket, listen_key(&asker));
-    uint32_t before = node->state.channels->delayed_count;
+    struct node_channels *channels = node->state.channels;
+    struct node_listener *listener = map_get(&channels->by_ticket, listen_key(&asker));
+    uint32_t before = channels->delayed_count;
 
-    list_for_each_safe (&node->state.channels->delayed, at)
+    list_for_each_safe (&channels->delayed, at)
         if (list_entry(at, struct listen_delayed, in_delayed)->ticket == asker)
-            listen_delayed_free(node->state.channels,
-                                list_entry(at, struct listen_delayed, in_delayed));
+            listen_delayed_free(channels, list_entry(at, struct listen_delayed, in_delayed));
     if (listener)
-        listener_free(node->state.channels, listener);
-    if (listener || node->state.channels->delayed_count < before)
+        listener_free(channels, listener);
+    if (listener || channels->delayed_count < before)
         node_notes_rest(node);
 }
 
@@ -296,6 +296,7 @@ static void listen_end_all(struct node *node, struct node_listener *listener, en
 static enum status listen_each(struct node *node, struct node_listener *listener,
                                const struct op *op, struct result *result)
 {
+    struct node_channels *channels = node->state.channels;
     struct reader in = reader_over(op->subscribe.names), ahead = in;
     struct result_channel *rows;
     uint32_t count = 0;
@@ -305,15 +306,14 @@ static enum status listen_each(struct node *node, struct node_listener *listener
     result->channels.items = rows = effects_alloc(node->fx, (count + 1) * sizeof(*rows));
     while (reader_left(&in) > 0) {
         struct slice name = read_slice(&in, read_u32(&in));
-        struct node_channel *channel =
-            map_get(&node->state.channels->names[op->subscribe.listen], name);
+        struct node_channel *channel = map_get(&channels->names[op->subscribe.listen], name);
         struct node_tap *tap = channel && listener ? listen_find(listener, channel) : NULL;
 
         if (op->subscribe.is_subscribe &&
-            !listen_begin(node->state.channels, listener, op->subscribe.listen, name))
+            !listen_begin(channels, listener, op->subscribe.listen, name))
             return STATUS_OVERLOAD;
         if (!op->subscribe.is_subscribe && tap)
-            listen_end(node->state.channels, tap);
+            listen_end(channels, tap);
         rows[result->channels.count++] =
             listen_row(node, name, listener ? listen_total(listener, op->subscribe.listen) : 0);
     }

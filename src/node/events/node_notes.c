@@ -120,6 +120,7 @@ static void notes_update(struct node *node)
  * then discard everything regularly, so that they do not keep serving such a key. */
 static void notes_flush_tracking(struct node *node)
 {
+    struct node_channels *channels = node->state.channels;
     bool is_degraded = false;
 
     for (uint32_t i = 0; i < place_count(node->place); i++) {
@@ -127,10 +128,9 @@ static void notes_flush_tracking(struct node *node)
 
         is_degraded |= place_is_in_base(record->state) && !node_owner_is_up(node, record);
     }
-    for (uint32_t i = 0; is_degraded && i < node->state.channels->note_count; i++)
-        if (node->state.channels->notes[i].is_keys)
-            (void)node_listen_tell(node, LISTEN_KEYS, notes_ns(&node->state.channels->notes[i]),
-                                   SLICE_NONE);
+    for (uint32_t i = 0; is_degraded && i < channels->note_count; i++)
+        if (channels->notes[i].is_keys)
+            (void)node_listen_tell(node, LISTEN_KEYS, notes_ns(&channels->notes[i]), SLICE_NONE);
 }
 
 void node_notes_tick(struct node *node)

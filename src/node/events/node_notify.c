@@ -69,6 +69,7 @@ static void notify_deliver(struct node *node, const struct message_notify *notif
 static void notify_send(struct node *node, const struct op *op, struct slice events,
                         uint64_t revision, enum notify_expiry expiry)
 {
+    struct node_channels *channels = node->state.channels;
     struct message_notify notify = {.ns = op->ns,
                                     .key = store_name_key(op->key),
                                     .events = events,
@@ -78,10 +79,9 @@ static void notify_send(struct node *node, const struct op *op, struct slice eve
 
     for (size_t i = 0; i < events.size; i++)
         classes |= events.data[i] == KEY_EVENT_LOST ? ~0u : node_event_class(events.data[i]);
-    if (node->state.channels->classes & classes &&
-        notify_lists(node->state.channels->wanted, op->ns))
+    if (channels->classes & classes && notify_lists(channels->wanted, op->ns))
         notify_deliver(node, &notify);
-    list_for_each (&node->state.channels->receivers, at) {
+    list_for_each (&channels->receivers, at) {
         struct node_peer *peer = list_entry(at, struct node_peer, notify.in_receivers);
 
         if (peer->notify.classes & classes && notify_lists(peer->notify.wanted, op->ns))

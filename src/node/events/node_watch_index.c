@@ -15,13 +15,13 @@ enum name_kind { NAME_ID, NAME_TICKET, NAME_ORIGIN };
 
 void node_watch_index_init(struct node *node)
 {
+    struct node_watches *watches = node->state.watches;
     uint8_t seed[HASH_SEED_SIZE] = "watchers";
 
     bytes_store_u64(seed + 8, node->epoch);
-    map_init(&node->state.watches->names, 2 * WATCHES_MAX, seed);
-    map_init(&node->state.watches->groups, WATCHES_MAX, seed);
-    map_init(&node->state.watches->spaces, NODE_WATCHERS_MAX,
-             seed); /* all fit in one WATCH message */
+    map_init(&watches->names, 2 * WATCHES_MAX, seed);
+    map_init(&watches->groups, WATCHES_MAX, seed);
+    map_init(&watches->spaces, NODE_WATCHERS_MAX, seed); /* all fit in one WATCH message */
 }
 
 /* --- by id and by client */

@@ -32,16 +32,15 @@ static bool order_admits(const struct op *op)
  * an Idempotency-Key may be asked for again all the same, through any peer. */
 static uint64_t order_over(struct node *node, const struct node_task *task)
 {
+    struct node_ids *ids = node->state.ids;
+
     if (node_op_is_direct(&task->op))
-        return list_entry(node->state.ids->open_directs.next, struct node_task, in_named)
-            ->op.kv.once.stamp;
+        return list_entry(ids->open_directs.next, struct node_task, in_named)->op.kv.once.stamp;
     if (task->op.idempotency.size > 0)
-        node->state.ids->names_kept = node->now + INSTANT_MS(CRDT_ONCE_KEEP_MS);
-    if (node->now < node->state.ids->names_kept ||
-        txn_is_record(task->op.ns)) /* that keeps other names */
+        ids->names_kept = node->now + INSTANT_MS(CRDT_ONCE_KEEP_MS);
+    if (node->now < ids->names_kept || txn_is_record(task->op.ns)) /* that keeps other names */
         return 0;
-    return list_entry(node->state.ids->open_names.next, struct node_task, in_named)
-        ->op.kv.once.stamp;
+    return list_entry(ids->open_names.next, struct node_task, in_named)->op.kv.once.stamp;
 }
 
 void node_order_name(struct node *node, struct node_task *task, uint64_t above)

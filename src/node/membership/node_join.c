@@ -84,13 +84,13 @@ static void join_found(struct node *node)
 /* Every seed of this round has answered or failed. */
 static void join_settle(struct node *node)
 {
-    uint32_t others = node->state.join->seed_count - node->state.join->seeds_self;
+    struct node_join *join = node->state.join;
+    uint32_t others = join->seed_count - join->seeds_self;
 
-    if (node->state.join->seeds_open > 0)
+    if (join->seeds_open > 0)
         return;
-    if (!node->is_founded && !node->state.join->is_uncounted && node->state.join->seed_count > 0 &&
-        !node_is_guest(node) && node->state.join->seeds_new == others &&
-        (node->state.join->is_new_smallest || node->config.are_seeds_volatile))
+    if (!node->is_founded && !join->is_uncounted && join->seed_count > 0 && !node_is_guest(node) &&
+        join->seeds_new == others && (join->is_new_smallest || node->config.are_seeds_volatile))
         join_found(node);
     node_join_later(node);
 }
@@ -118,28 +118,28 @@ void node_join_start(struct node *node)
 
 void node_join_seeds(struct node *node, const struct event *event)
 {
+    struct node_join *join = node->state.join;
     uint32_t known = event->seeds.count,
              count = known < NODE_SEED_ADDRESSES_MAX ? known : NODE_SEED_ADDRESSES_MAX;
 
-    memcpy(node->state.join->seeds, event->seeds.addresses, count * sizeof(struct address));
-    node->state.join->is_resolving = false;
-    node->state.join->seed_count = count;
-    node->state.join->seeds_open = node->state.join->seeds_new = node->state.join->seeds_self =
-        node->state.join->seeds_silent = 0;
-    node->state.join->is_new_smallest = true;
-    node->state.join->seeds_open = 1; /* held while dialling, so that nothing settles half-way */
+    memcpy(join->seeds, event->seeds.addresses, count * sizeof(struct address));
+    join->is_resolving = false;
+    join->seed_count = count;
+    join->seeds_open = join->seeds_new = join->seeds_self = join->seeds_silent = 0;
+    join->is_new_smallest = true;
+    join->seeds_open = 1; /* held while dialling, so that nothing settles half-way */
     for (uint32_t i = 0; i < count; i++) {
-        if (node->is_joined && node_is_alive_at(node, &node->state.join->seeds[i]))
+        if (node->is_joined && node_is_alive_at(node, &join->seeds[i]))
             continue;
 
-        struct node_link *link = node_link_dial(node, &node->state.join->seeds[i]);
+        struct node_link *link = node_link_dial(node, &join->seeds[i]);
 
         if (!link)
             continue;
         link->is_join = true;
-        node->state.join->seeds_open++;
+        join->seeds_open++;
     }
-    node->state.join->seeds_open--;
+    join->seeds_open--;
     join_settle(node);
 }
 
@@ -337,11 +337,11 @@ void node_join_message(struct node *node, struct node_link *link, const struct m
 
 uint32_t node_silent_seeds(const struct node *node)
 {
+    struct node_join *join = node->state.join;
     uint32_t absent = 0;
 
-    for (uint32_t i = 0;
-         i < node->state.join->seed_count && absent < node->state.join->seeds_silent; i++)
-        absent += !node->is_joined || !node_is_alive_at(node, &node->state.join->seeds[i]);
+    for (uint32_t i = 0; i < join->seed_count && absent < join->seeds_silent; i++)
+        absent += !node->is_joined || !node_is_alive_at(node, &join->seeds[i]);
     return absent;
 }
 

@@ -253,16 +253,16 @@ static bool handoff_has_rows(struct node *node)
  * they have owners. If all owners were forgotten, it waits for node_ownerless.c to choose one. */
 bool node_handoff_holds_back(struct node *node)
 {
+    struct node_handoffs *handoffs = node->state.handoffs;
     struct place_owners owners;
 
     place_owners(node->place, place_partition(node->place, node->self), &owners);
-    node->state.handoffs->is_join_due =
-        !node_is_counted(node) ||
-        (node_place_state(node) == PLACE_OUT && node_is_ownerless(node)) ||
-        (owners.base_count > 0 && handoff_has_rows(node));
-    if (node->state.handoffs->is_join_due && !node_is_waking(node, SUBSYSTEM_HANDOFFS))
+    handoffs->is_join_due = !node_is_counted(node) ||
+                            (node_place_state(node) == PLACE_OUT && node_is_ownerless(node)) ||
+                            (owners.base_count > 0 && handoff_has_rows(node));
+    if (handoffs->is_join_due && !node_is_waking(node, SUBSYSTEM_HANDOFFS))
         node_wake(node, SUBSYSTEM_HANDOFFS, node->now + HANDOFF_TICK_US);
-    return node->state.handoffs->is_join_due;
+    return handoffs->is_join_due;
 }
 
 /* Tells whether nothing is left under the present layout. */

@@ -195,6 +195,7 @@ static bool misplaced_move(struct node *node, struct slice row_key, struct slice
 /* Handles one row of a page. Returns false if it must be read again later. */
 static bool misplaced_row(struct node *node, const struct store_row *row)
 {
+    struct node_misplaced *misplaced = node->state.misplaced;
     struct place_owners owners;
     uint32_t partition;
     struct slice body;
@@ -205,7 +206,7 @@ static bool misplaced_row(struct node *node, const struct store_row *row)
         crdt_object_decode(body, &node->object_a) != STATUS_OK)
         return true; /* of a damaged row the others have copies */
     if (store_pending_get(node->pending, row->key) || misplaced_lacks_settings(node, row->key)) {
-        node->state.misplaced->is_failed = true; /* a later sweep decides */
+        misplaced->is_failed = true; /* a later sweep decides */
         return true;
     }
     if (misplaced_is_moving(node, row->key))
@@ -214,15 +215,14 @@ static bool misplaced_row(struct node *node, const struct store_row *row)
     place_owners(node->place, partition, &owners);
     is_mine = misplaced_is_mine(node, partition);
     if (!is_mine && owners.base_count > 0 && !misplaced_is_old(node)) {
-        node->state.misplaced->is_failed = true; /* handed to the owners by its number, as ever */
+        misplaced->is_failed = true; /* handed to the owners by its number, as ever */
         return true;
     }
     if (!is_mine || misplaced_is_old(node)) {
         node_trace(node, TRACE_STRAY_OLD, 0, 0, 0);
         return node_drop_row(node, row->key, body) == STATUS_OK;
     }
-    return node->state.misplaced->open < CARRIES_MAX &&
-           node_misplaced_carry(node, row->key, body, 0);
+    return misplaced->open < CARRIES_MAX && node_misplaced_carry(node, row->key, body, 0);
 }
 
 static bool misplaced_may_work(struct node *node)

@@ -54,7 +54,7 @@ void node_recount_reset(struct node *node)
     node_quota_reset(node);
     node_conflicts_reset(node);
     memset(recount->wanted, 0, sizeof(recount->wanted));
-    memset(node->state.recount->unknown, 0, sizeof(node->state.recount->unknown));
+    memset(recount->unknown, 0, sizeof(recount->unknown));
     node->unknown_count = recount->pages = 0;
     node_wake(node, SUBSYSTEM_RECOUNT, INSTANT_NEVER);
 }
@@ -150,7 +150,7 @@ static void recount_end(struct node *node)
     node->keys = node->keys + after > before ? node->keys + after - before : 0;
     node->bytes += was_unknown ? recount->bytes : 0;
     node->siblings += was_unknown ? recount->split : 0;
-    bitmap_clear(node->state.recount->unknown, p);
+    bitmap_clear(recount->unknown, p);
     node->unknown_count -= was_unknown;
     node_sizes_counted(node, p);
     node_trace(node, TRACE_RECOUNTED, p, before, after);

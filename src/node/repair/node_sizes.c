@@ -164,14 +164,13 @@ bool node_may_store(const struct node *node, struct slice ns)
 
 uint64_t node_audit_keys(const struct node *node)
 {
-    const struct node_size *size =
-        map_get(&node->state.sizes->by_name, slice_text(AUDIT_NAMESPACE));
+    struct node_sizes *sizes = node->state.sizes;
+    const struct node_size *size = map_get(&sizes->by_name, slice_text(AUDIT_NAMESPACE));
     uint64_t keys = size && size->keys > 0 ? (uint64_t)size->keys : 0;
 
-    size = map_get(&node->state.sizes->by_name,
-                   slice_text(RESP_NAMESPACE)); /* hidden in the same way */
+    size = map_get(&sizes->by_name, slice_text(RESP_NAMESPACE)); /* hidden in the same way */
     keys += size && size->keys > 0 ? (uint64_t)size->keys : 0;
-    size = map_get(&node->state.sizes->by_name, slice_text(LOG_NAMESPACE));
+    size = map_get(&sizes->by_name, slice_text(LOG_NAMESPACE));
     keys += size && size->keys > 0 ? (uint64_t)size->keys : 0;
     return keys < node->keys ? keys : node->keys;
 }

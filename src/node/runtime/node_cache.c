@@ -42,13 +42,12 @@ bool node_cache_open(struct node *node, uint64_t seed)
 
 void node_set_cache_limit(struct node *node, uint64_t limit)
 {
-    uint64_t metadata = store_cache_size(node->state.io->cache.metadata),
-             share = limit / METADATA_PART;
+    struct node_io *io = node->state.io;
+    uint64_t metadata = store_cache_size(io->cache.metadata), share = limit / METADATA_PART;
 
-    node->state.io->cache.limit = limit;
-    store_cache_set_limit(node->state.io->cache.metadata, share);
-    store_cache_set_limit(node->state.io->cache.rows,
-                          limit - (metadata < share ? metadata : share));
+    io->cache.limit = limit;
+    store_cache_set_limit(io->cache.metadata, share);
+    store_cache_set_limit(io->cache.rows, limit - (metadata < share ? metadata : share));
 }
 
 uint64_t node_cache_size(const struct node *node)

@@ -182,6 +182,7 @@ static void persist_stored(struct node *node, const struct node_write *write, en
 /* Returns the write, or NULL if nothing was due or no write could start. */
 static struct node_write *persist_due(struct node *node)
 {
+    struct node_persist *persist = node->state.persist;
     uint32_t places = node->place ? place_count(node->place) : 0;
     uint32_t spaces = node->spaces ? place_spaces_count(node->spaces) : 0;
     uint32_t lists = swim_count(node->swim) + places + spaces + SUBSYSTEM_COUNT, count = 0;
@@ -193,24 +194,23 @@ static struct node_write *persist_due(struct node *node)
     struct writer out = writer_over(founding, sizeof(founding));
     /* A full disk is probed at every tick: strong keys take no new data until it has space. */
     bool is_clock_due =
-        crdt_stamp_ms(node->clock.last) + HLC_AHEAD_MS / 2 > node->state.persist->hlc_limit_ms ||
-        (clock->is_known && crdt_stamp_ms(node->state.persist->promised_limit) < node->wall_ms) ||
+        crdt_stamp_ms(node->clock.last) + HLC_AHEAD_MS / 2 > persist->hlc_limit_ms ||
+        (clock->is_known && crdt_stamp_ms(persist->promised_limit) < node->wall_ms) ||
         node->is_full;
 
     node_wake(node, SUBSYSTEM_PERSIST, node->now + PERSIST_US);
-    if (node->phase != NODE_OPEN || (!node->state.persist->is_dirty && !is_clock_due))
+    if (node->phase != NODE_OPEN || (!persist->is_dirty && !is_clock_due))
         return NULL;
     rows = effects_alloc(node->fx, (lists + 12) * sizeof(*rows));
     if (is_clock_due) {
-        node->state.persist->hlc_limit_ms = persist_hlc_limit(node);
-        persist_number(node, &rows[count++], "hlc",
-                       crdt_stamp_of(node->state.persist->hlc_limit_ms));
+        persist->hlc_limit_ms = persist_hlc_limit(node);
+        persist_number(node, &rows[count++], "hlc", crdt_stamp_of(persist->hlc_limit_ms));
         marks.promised = persist_promised(node, &rows[count++]);
     }
-    if (node->state.persist->is_dirty) {
+    if (persist->is_dirty) {
         if (node->is_founded && wire_founding_encode(&node->founding, &out) == STATUS_OK)
             count += persist_founding(node, rows + count, writer_done(&out));
-        persist_number(node, &rows[count++], "incarnation", node->state.persist->incarnation_kept);
+        persist_number(node, &rows[count++], "incarnation", persist->incarnation_kept);
         /* As long as nobody was heard it is what the last start left. */
         persist_number(node, &rows[count++], "clock",
                        (uint64_t)(clock->is_known ? clock->ahead_ms : clock->kept_ms));
@@ -220,16 +220,16 @@ static struct node_write *persist_due(struct node *node)
         }
         count += persist_lists(node, rows + count);
         count += persist_subsystems(node, rows + count);
-        memcpy(marks.changes, node->state.persist->changes, sizeof(marks.changes));
+        memcpy(marks.changes, persist->changes, sizeof(marks.changes));
     }
     ensure(count <= lists + 11);
-    node->state.persist->is_dirty = false;
+    persist->is_dirty = false;
     write = node->is_read_only ? NULL : node_write_start(node, rows, count);
     if (write) {
         write->persisted = marks;
         write->done = persist_stored;
     } else {
-        node->state.persist->is_dirty = !node->is_read_only; /* again at the next tick */
+        persist->is_dirty = !node->is_read_only; /* again at the next tick */
     }
     if (is_clock_due)
         node_full_try(node, &rows[0]);

@@ -54,13 +54,13 @@ void node_reads_outdate(struct node *node)
 struct node_read *node_read_start(struct node *node, node_read_loaded *loaded,
                                   const struct store_range *range)
 {
+    struct node_io *io = node->state.io;
     struct node_read *read;
 
     /* The last place is kept for the scan after a reopening: it cannot be refused. */
-    if (node->phase >= NODE_OPEN &&
-        pool_used(&node->state.io->reads) + 1 >= node->state.io->reads.capacity)
+    if (node->phase >= NODE_OPEN && pool_used(&io->reads) + 1 >= io->reads.capacity)
         return NULL;
-    read = pool_take(&node->state.io->reads);
+    read = pool_take(&io->reads);
     if (!read)
         return NULL;
     read->loaded = loaded;

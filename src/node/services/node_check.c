@@ -454,20 +454,20 @@ static struct slice check_target(struct node *node, const struct catalog_instanc
 static void check_look(struct node *node, const struct catalog_instance *instance,
                        struct node_check *check, const struct service_check *said)
 {
+    struct node_services *services = node->state.services;
     struct effect *effect = effects_push(node->fx, EFFECT_CHECK);
 
     check_abandon(node, check);
-    check->asked = ++node->state.services->number;
-    if (map_put(&node->state.services->asked, slice_of(&check->asked, sizeof(check->asked)),
-                check) != STATUS_OK)
+    check->asked = ++services->number;
+    if (map_put(&services->asked, slice_of(&check->asked, sizeof(check->asked)), check) !=
+        STATUS_OK)
         check->asked = 0; /* its answer is nobody's, and it is made again */
-    effect->check.number = node->state.services->number;
+    effect->check.number = services->number;
     effect->check.target = check_target(node, instance, said);
     effect->check.method = effects_copy(node->fx, said->method);
     effect->check.headers = effects_copy(node->fx, said->headers);
     effect->check.timeout_ms = said->timeout_ms;
-    heap_set(&node->state.services->due, &check->in_due,
-             node->now + INSTANT_MS(said->timeout_ms) + SLACK_US);
+    heap_set(&services->due, &check->in_due, node->now + INSTANT_MS(said->timeout_ms) + SLACK_US);
 }
 
 static void check_due(struct node *node, struct node_check *check)

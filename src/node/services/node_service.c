@@ -291,15 +291,15 @@ static void health_received(struct node *node, const struct message_health *told
 
 void node_services_heard(struct node *node, uint64_t id8, uint64_t digest)
 {
+    struct node_services *services = node->state.services;
     const struct swim_view *view = swim_find(node->swim, id8);
     struct node_peer *peer = node_peer(node, id8);
     bool is_equal = digest == catalog_digest(node->catalog);
 
-    node->state.services->has_agreed |= is_equal && catalog_all(node->catalog) > 0;
-    if (node->state.services->has_agreed) /* a bare ping has the digest 0 */
+    services->has_agreed |= is_equal && catalog_all(node->catalog) > 0;
+    if (services->has_agreed) /* a bare ping has the digest 0 */
         services_set_compared(node);
-    if ((is_equal && node->state.services->has_compared) || !peer ||
-        peer->services_at > node->now || !view)
+    if ((is_equal && services->has_compared) || !peer || peer->services_at > node->now || !view)
         return;
     peer->services_at = node->now + AGAIN_US;
     services_brief(node, id8, false);
