@@ -5,7 +5,6 @@
  * deadlines answers the same two questions, X_deadline and X_expire, always in the same order, so
  * that equal events make equal effects. */
 #include "node_room.h"
-#include "quota/node_quota.h"
 #include "events/node_watch.h"
 #include "repair/node_repair.h"
 #include "restore/node_rollback.h"

@@ -11,7 +11,6 @@
 #include "restore/node_rollback.h"
 #include "services/node_service.h"
 #include "query/node_sql.h"
-#include "txn.h"
 #include "metadata/node_metadata.h"
 #include "txn/node_txn.h"
 

@@ -10,9 +10,7 @@
  * answered from READING on; client work and replica work wait for OPEN.
  */
 #include "node_room.h"
-#include "quota/node_quota.h"
 #include "rebalance/node_move.h"
-#include "query/node_sql.h"
 #include "services/node_service.h"
 
 struct node_boot {

@@ -2,10 +2,8 @@
  * batch (txn.h, docs/internals/transactions.md#local-batches). The parts run in order within one
  * step, and their rows are committed as one atomic write. The batch ends before the first part that
  * would have to wait, or that fails, so nothing is ever rolled back. */
-#include "edit.h"
 #include "node_room.h"
 #include "quota/node_quota.h"
-#include "txn.h"
 #include "txn/node_txn.h"
 
 #define PIPELINE_BYTES_MAX (1u << 20) /* of the rows that a batch replaces, and of its answers */

@@ -2,7 +2,6 @@
  * partitions that lack copies. */
 #include "node_admin_impl.h"
 #include "hint/node_hint.h"
-#include "membership/node_keys.h"
 #include "repair/node_repair.h"
 
 void node_query_member(struct node *node, const struct swim_view *view,

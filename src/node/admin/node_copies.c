@@ -9,7 +9,6 @@
  * sees other owners, is reckoned. */
 #include "node_admin_impl.h"
 #include "repair/node_repair.h"
-#include "txn.h"
 
 #define ASK_US INSTANT_S(1)
 #define KNOWN_US INSTANT_S(10) /* so long keys are as many as they were when all was known */

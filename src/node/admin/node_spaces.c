@@ -6,7 +6,6 @@
 
 #include "node_admin_impl.h"
 #include "repair/node_repair.h"
-#include "txn.h"
 #include "metadata/node_metadata.h"
 
 #define BARRIER_US INSTANT_MS(250) /* the sizes are estimates, so they are reported without it */

@@ -1,8 +1,6 @@
 /* node_view.c: what drivers, checkers and tests may see of a node. Nothing here changes it, but for
  * gauges that are brought up to date. */
 #include "node_admin_impl.h"
-#include "events/node_watch.h"
-#include "hint/node_hint.h"
 #include "repair/node_repair.h"
 
 int node_member_rank(const struct node *node, const struct node_id *id)

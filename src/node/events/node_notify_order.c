@@ -9,7 +9,6 @@
  * announced the same revision. */
 #include <stdlib.h>
 
-#include "hash.h"
 #include "node_channel_impl.h"
 
 #define RECENT_EXPIRIES 8u /* per key */

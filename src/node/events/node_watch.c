@@ -12,7 +12,6 @@
 #include <stdlib.h>
 
 #include "node_watch_impl.h"
-#include "edit.h"
 
 #define TICK_US INSTANT_S(1)
 /* A pass over all watchers is followed by a pause of this long for each, so that such passes take a

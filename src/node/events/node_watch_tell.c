@@ -5,7 +5,6 @@
  * find less than an owner has told of, or than the read before, while a write has not come to all
  * owners yet. That would be old news: the key waits for the next notice, or for the next second,
  * and then anything is taken, since stamps also go when rows are settled. */
-#include "edit.h"
 #include "node_watch_impl.h"
 
 #define SKEW_MS 2000u /* each of two peers may be up to a second away from the agreed time */

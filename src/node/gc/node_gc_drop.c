@@ -2,7 +2,6 @@
  * was written since it was read stays. Until the batch is durable, merges see that the row is gone
  * (an empty record in store_pending), clients still see what was there. */
 #include "node_gc_impl.h"
-#include "quota/node_quota.h"
 
 /* Row of `sys` with the ballot of a partition: gc/<partition u16>: ballot | purging u8. */
 void node_gc_ballot_row(struct node *node, uint32_t partition, const struct sync_ballot *ballot,

@@ -1,6 +1,5 @@
 /* node_gc_read.c: looking at rows for a round. Rows come in pages, as they are on the disk; what
  * was written meanwhile is told by node_gc_touch, so that a row is dropped only as it was read. */
-#include "edit.h"
 #include "events/node_channel.h"
 #include "node_gc_impl.h"
 #include "rows.h"

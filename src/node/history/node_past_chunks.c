@@ -4,8 +4,6 @@
  * task->object is the root, past->rows has the names of missing chunks, and past->results those
  * that were read, as name | size u32 | contents. */
 #include "node_past_impl.h"
-#include "chunk.h"
-#include "value_type.h"
 
 static void chunks_inline(struct node *node, struct node_task *task);
 

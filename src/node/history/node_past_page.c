@@ -5,9 +5,7 @@
  * past->rows has a struct page_row for each head, followed by its namespace, name and contents.
  * past->results has the contents that were read later. */
 #include "node_past_impl.h"
-#include "chunk.h"
 #include "rows.h"
-#include "txn.h"
 
 #define PAGE_BYTES_MAX (4u << 20) /* of results; the page then ends early */
 /* A chunk is deleted after the root that lists it was replaced, but by another peer's clock. */

@@ -16,7 +16,6 @@
 #include "node_past_impl.h"
 #include "field.h"
 #include "gc/node_gc.h"
-#include "txn.h"
 
 #define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 80u + 16u * HISTORY_MARKS_MAX)
 #define MARK_ONE_ROW (1ull << 63) /* in the encoded bytes of a mark */

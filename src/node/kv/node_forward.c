@@ -12,7 +12,6 @@
  * waited in vain for an owner that says nothing else either, all leave it, and it is asked last
  * until it speaks again: a machine without power costs one turn, not one for each change. */
 #include "node_request_impl.h"
-#include "txn.h"
 
 #define TRY_US_MIN INSTANT_MS(50)  /* an owner gets at least this long */
 #define ORDER_US INSTANT_MS(500)   /* the first owner of a key with one order gets no longer */

@@ -2,7 +2,6 @@
  * (docs/internals/order.md): a name for each change, one owner who runs the rounds, and reads that
  * end in one. The rounds are in paxos/node_strong_round.c. */
 #include "node_request_impl.h"
-#include "txn.h"
 
 struct node_ids {
     uint64_t named;           /* timestamp of the latest id that this peer gave a strong write */

@@ -1,7 +1,6 @@
 /* node_record_reply.c: what an idempotency record (node_record.c) keeps of the reply to a request
  * for a table or to Redis commands, and the reply that a retry gets from it. */
 #include "node_request_impl.h"
-#include "edit.h"
 #include "table.h"
 
 /* Tables and Redis commands report failure inside a reply whose status is OK. Finds that reply in

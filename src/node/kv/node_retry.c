@@ -3,7 +3,6 @@
  * keeps its name, so it takes effect once however often it is sent. A read of an eventual key is
  * repeated only if a connection attempt has timed out, because the next one uses a relay. */
 #include "node_request_impl.h"
-#include "txn.h"
 
 #define PAUSE_MIN_US INSTANT_MS(5)
 #define PAUSE_MAX_US INSTANT_MS(200)

@@ -13,7 +13,6 @@
 #include "node_request_impl.h"
 #include "gc/node_gc.h"
 #include "table.h"
-#include "txn.h"
 
 _Static_assert((int)TYPE_VALUE == CRDT_VALUE && (int)TYPE_TOMBSTONE == CRDT_TOMBSTONE &&
                    (int)TYPE_SET == CRDT_SET && (int)TYPE_MAP == CRDT_MAP &&

@@ -2,7 +2,6 @@
  * says how two tables are compared). */
 #include "node_membership_impl.h"
 #include "rebalance/node_move.h"
-#include "node_keys.h"
 #include "services/node_service.h"
 
 void node_table_received(struct node *node, const struct swim_from *sender,

@@ -1,7 +1,6 @@
 /* node_datagram.c: one UDP packet on its way in: open it, see whether the sender's epoch is proved,
  * hand its messages to the rooms. What does not open costs one counter and no memory. */
 #include "node_membership_impl.h"
-#include "node_keys.h"
 
 #define VERIFY_US INSTANT_MS(200) /* between two PINGs of our own that prove an epoch */
 

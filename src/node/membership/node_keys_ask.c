@@ -14,7 +14,6 @@
  * other cells one of them is told the ring, asks its own cell and tells how many are missing
  * (node_census.c). */
 #include "node_membership_impl.h"
-#include "node_keys.h"
 
 #define KEYS_WAIT_US INSTANT_MS(1500) /* for answers: each is one write to a disk */
 

@@ -5,7 +5,6 @@
 
 #include "files.h"
 #include "node_nslock_impl.h"
-#include "txn.h"
 
 #define LEASE_CLEAN_MAX (1u << 18)  /* keys that a member remembers */
 #define LEASE_REDIS_DELAY_MS 30000u /* Redis clients expect to wait, and set no timeout */

@@ -3,7 +3,6 @@
  *
  * A change whose name is already in the row is not applied again. It gets its first reply,
  * whichever peers it came through. */
-#include "edit.h"
 #include "node_strong_impl.h"
 
 /* A write with a causal context applies only if the value is still the one that the client read. */

@@ -1,7 +1,6 @@
 /* node_strong_edit.c: applies a list of steps (edit.h) through the value type. The answers travel
  * as a value. Short ones are also stored in the row under the change's name (crdt_order.c), so that
  * a retry gets them. */
-#include "hash.h"
 #include "node_strong_impl.h"
 
 /* The name of an operation is unique, while reads share a version. It also stays the same when the

@@ -16,7 +16,6 @@
  * APPLY finds every lock in place, no client has seen a partial deletion. An older peer takes an
  * ordinary lock and deletes the key at APPLY, which is just as correct. So does every peer in a
  * namespace with history, where all keys must get the same time. */
-#include "edit.h"
 #include "node_strong_impl.h"
 #include "table.h"
 

@@ -9,7 +9,6 @@
  * first waiter of each group, without a reservation.
  *
  * The queue only schedules requests. If it is lost, waiters are served in another order. */
-#include "edit.h"
 #include "node_strong_impl.h"
 
 #define RESERVED_US INSTANT_MS(100) /* for a waiter to act, in a LAN */

@@ -2,7 +2,6 @@
  * request comes from node_restore_row.c (docs/internals/order.md#backups). */
 #include "files.h"
 #include "node_strong_impl.h"
-#include "table.h"
 
 /* Returns whether the first entry is the one that the etcd listener writes on any first request. */
 static bool has_etcd_mark(const struct table *table)

@@ -9,7 +9,6 @@
  * One whose replicas differ is tried again without sync digests, which other namespaces change too.
  * It is then tried with other replicas, and finally fetched (node_sql_fetch.c). So is one whose
  * replicas all refuse the map, because they have other versions than the entry peer. */
-#include "scan/node_bulk.h"
 #include "node_sql_impl.h"
 #include "nslock/node_nslock.h"
 

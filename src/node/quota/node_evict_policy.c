@@ -1,6 +1,5 @@
 /* node_evict_policy.c: decides which keys may be evicted. Tables, locks, files and scheduled jobs
  * never are, because other keys or their holders depend on them. */
-#include "files.h"
 #include "node_quota_impl.h"
 #include "txn.h"
 

@@ -3,7 +3,6 @@
  * AE_FETCH or one AE_ITEMS; it ends when its last row does. */
 #include "node_repair_impl.h"
 #include "gc/node_gc.h"
-#include "node_repair.h"
 
 #define LEAF_BYTES_MAX (1u << 20)                /* bytes of rows read for one page of a leaf */
 #define GIVE_BYTES_MAX (FRAME_BODY_MAX - 65536u) /* bytes of objects in one AE_ITEMS */

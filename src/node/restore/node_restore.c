@@ -8,11 +8,9 @@
  *      '---- all durable: OK, with the rows that were left alone; else the first failure
  *
  * node_restore_row.c has the work on each row. */
-#include "rows.h"
 #include "node_restore_impl.h"
 #include "rebalance/node_move.h"
 #include "quota/node_quota.h"
-#include "txn.h"
 
 #define KEPT_NAMED_MAX 1000u /* differing rows that one answer names */
 

@@ -1,7 +1,5 @@
 /* node_restore_crdt.c: the cases in which restoring a row of an eventual key takes more than one
  * read and one write. node->object_a is the present row and node->object_b the archived one. */
-#include "hash.h"
-#include "rows.h"
 #include "node_restore_impl.h"
 
 #define PAUSE_MAX_US INSTANT_MS(50)

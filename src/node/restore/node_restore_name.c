@@ -2,8 +2,6 @@
  * with a hash under the secret seed of its cluster, so a retry would not find it in another one. */
 #include "field.h"
 #include "node_restore_impl.h"
-#include "rows.h"
-#include "txn.h"
 
 static bool restore_retry_of(struct node *node, const struct row *row, struct row_retry *retry)
 {

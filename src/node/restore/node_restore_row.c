@@ -3,7 +3,6 @@
 #include "node_restore_impl.h"
 #include "rebalance/node_move.h"
 #include "table.h"
-#include "txn.h"
 
 #define MOVE_WAIT_MS 5000u /* after a change of replicas, rows wait at most so long */
 #define MOVE_PAUSE_US INSTANT_MS(20)

@@ -9,10 +9,8 @@
  * attempt finds the remaining elements. */
 #include <stdlib.h>
 
-#include "catalog.h"
 #include "node_rollback_impl.h"
 #include "rows.h"
-#include "txn.h"
 
 #define ATTEMPTS_MAX 16u /* on a key that clients keep changing */
 #define ROW_ACTOR 1u     /* of a row that is built here; a restore gives it another */

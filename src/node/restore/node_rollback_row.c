@@ -2,7 +2,6 @@
  * new dots, and chunks new names, so those do not count. */
 #include "node_rollback_impl.h"
 #include "kv/node_request.h"
-#include "table.h"
 
 /* Decodes a row into what a client sees now. */
 static bool row_open(struct node *node, struct slice bytes, struct crdt_object *object)

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "ensure.h"
 #include "node_core_impl.h"
 
 struct effects_chunk {

@@ -1,7 +1,6 @@
 /* node_policy.c: what the history policies and the floor mean for reads, writes and garbage
  * collection (node_history.h). history/node_policies.c changes the policies. */
 #include "node_core_impl.h"
-#include "chunk.h"
 #include "txn.h"
 
 bool node_policy_is_backup(const struct history_policy *policy)

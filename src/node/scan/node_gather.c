@@ -2,7 +2,6 @@
  * partitions hold few rows; asking for each by itself would cost a client one round trip per
  * partition. Those behind each other that the same peers own are asked for at once. Rows wait
  * packed in the task's object. */
-#include "rows.h"
 #include "node_bulk_impl.h"
 
 #define GATHER_US INSTANT_MS(250) /* then the page is told as it is, so that progress shows */

@@ -7,7 +7,6 @@
  *
  * In a `together` namespace, every stored row is chosen, and the barrier has closed all keys. */
 #include "node_bulk_impl.h"
-#include "txn.h"
 
 #define ALL_US INSTANT_S(1) /* then a scan stops waiting for all replicas */
 #define ALL_PAUSES_MAX 6u

@@ -8,7 +8,6 @@
  */
 #include "node_service_impl.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #define SPREAD_US                                                                                  \
