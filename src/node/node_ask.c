@@ -24,7 +24,7 @@ static bool ask_is_open(const struct node *node)
 /* Replies with STATUS_OK, and returns the result for the caller to complete. */
 static struct result *ask_reply(struct node *node, const struct op *op, ticket asker)
 {
-    return node_reply_client(node, op, asker, &(struct node_outcome){.status = STATUS_OK});
+    return node_reply_status(node, op, asker, STATUS_OK);
 }
 
 static void ask_refuse(struct node *node, const struct op *op, ticket asker, enum status status)

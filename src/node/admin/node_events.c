@@ -81,7 +81,6 @@ static uint32_t events_fold(struct node_events *events, enum trace_code code)
 static void node_events_add(struct node *node, const struct result_event *event)
 {
     static const struct op op = {.kind = OP_EVENTS};
-    static const struct node_outcome outcome = {.status = STATUS_OK};
     struct node_events *events = node->state.events;
     uint32_t folded = events_are_many[event->code] ? events_fold(events, event->code) : 0;
     struct result_event *told;
@@ -93,7 +92,8 @@ static void node_events_add(struct node *node, const struct result_event *event)
     told = effects_alloc(node->fx, sizeof(*told));
     *told = events_told(node, event);
     for (uint32_t i = 0; i < events->watchers.count; i++) {
-        struct result *result = node_reply_client(node, &op, events->watchers.tickets[i], &outcome);
+        struct result *result =
+            node_reply_status(node, &op, events->watchers.tickets[i], STATUS_OK);
 
         result->is_more = true;
         result->events.items = told;

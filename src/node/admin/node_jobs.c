@@ -224,8 +224,7 @@ static void jobs_add_moves(struct node *node, struct result_job *jobs, uint32_t 
 /* Shows what came; who did not answer is counted. */
 static void jobs_finish(struct node *node, struct node_task *task)
 {
-    struct node_outcome outcome = {.status = STATUS_OK};
-    struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
+    struct result *result = node_reply_status(node, &task->op, task->ticket, STATUS_OK);
     struct reader all = node_broadcast_replies(node, task), in;
     size_t most = reader_left(&all) / JOB_SIZE + 1 + (node->place ? place_count(node->place) : 0) +
                   (node->spaces ? place_spaces_count(node->spaces) : 0);

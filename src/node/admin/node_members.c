@@ -27,7 +27,6 @@ static void node_watchers_member(struct node *node, uint64_t id8)
 {
     struct node_watchers *watchers = node->state.watchers;
     static const struct op op = {.kind = OP_MEMBERS};
-    static const struct node_outcome outcome = {.status = STATUS_OK};
     const struct swim_view *view = watchers->count ? swim_find(node->swim, id8) : NULL;
     struct result_member *member;
 
@@ -36,7 +35,7 @@ static void node_watchers_member(struct node *node, uint64_t id8)
     member = effects_alloc(node->fx, sizeof(*member));
     node_query_member(node, view, member);
     for (uint32_t i = 0; i < watchers->count; i++) {
-        struct result *result = node_reply_client(node, &op, watchers->tickets[i], &outcome);
+        struct result *result = node_reply_status(node, &op, watchers->tickets[i], STATUS_OK);
 
         result->is_more = true;
         result->view.members = member;

@@ -333,10 +333,9 @@ static bool listen_watch_keys(struct node *node, const struct op *op)
 
 static void listen_serve(struct node *node, const struct op *op, ticket asker, bool is_watched)
 {
-    static const struct node_outcome outcome = {.status = STATUS_OK};
     struct node_listener *listener =
         map_get(&node->state.channels->by_client, listen_key(&op->subscribe.subscriber));
-    struct result *result = node_reply_client(node, op, asker, &outcome);
+    struct result *result = node_reply_status(node, op, asker, STATUS_OK);
 
     ensure(op->subscribe.listen < LISTEN_KINDS ||
            (!op->subscribe.is_subscribe && op->subscribe.names.size == 0));

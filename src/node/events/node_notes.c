@@ -226,9 +226,7 @@ void node_notes_rest(struct node *node)
 
 void node_notes_reply(struct node *node, const struct op *op, ticket asker)
 {
-    static const struct node_outcome outcome = {.status = STATUS_OK};
-
-    (void)node_reply_client(node, op, asker, &outcome);
+    (void)node_reply_status(node, op, asker, STATUS_OK);
 }
 
 unsigned node_notify_mask(const struct node *node)

@@ -64,9 +64,8 @@ void node_watch_said(struct node *node, struct node_watch *watch, struct result 
 /* Says something to a watcher. The caller may add to it. */
 struct result *node_watch_say(struct node *node, struct node_watch *watch, enum watch_event event)
 {
-    static const struct node_outcome outcome = {.status = STATUS_OK};
     static const struct op op = {.kind = OP_WATCH};
-    struct result *result = node_reply_client(node, &op, watch->ticket, &outcome);
+    struct result *result = node_reply_status(node, &op, watch->ticket, STATUS_OK);
 
     /* The client's next listing may lack what was reported, so later notices must count as new. */
     if (event == WATCH_RESET && watch->told)

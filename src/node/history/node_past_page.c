@@ -318,7 +318,7 @@ static void page_reply(struct node *node, struct node_task *task)
         return;
     }
     if (!task->is_cancelled) {
-        result = node_reply_client(node, &task->op, task->ticket, &(struct node_outcome){0});
+        result = node_reply_status(node, &task->op, task->ticket, STATUS_OK);
         result->list.items = page.items;
         result->list.item_count = page.item_count < limit ? page.item_count : limit;
         result->list.is_truncated = page.is_truncated || page.item_count > limit;

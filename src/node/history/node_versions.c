@@ -102,7 +102,7 @@ void node_versions_reply(struct node *node, struct node_task *task, const struct
         items[i].token = versions_token(node, items[i].writer);
     }
     if (!task->is_cancelled) {
-        result = node_reply_client(node, &task->op, task->ticket, &(struct node_outcome){0});
+        result = node_reply_status(node, &task->op, task->ticket, STATUS_OK);
         result->versions.items = items;
         result->versions.count = past->count;
         result->versions.next = next ? *next : (struct dot){0};

@@ -173,7 +173,6 @@ static struct slice keys_write(struct node *node, const struct node_task *task)
 
 static void census_finish(struct node *node, struct node_task *task)
 {
-    static const struct node_outcome outcome = {.status = STATUS_OK};
     struct result_cluster *cluster;
     struct result_cell *cells;
     struct result *result;
@@ -183,7 +182,7 @@ static void census_finish(struct node *node, struct node_task *task)
         node_census_tell(node, task, 0);
         return;
     }
-    result = node_reply_client(node, &task->op, task->ticket, &outcome);
+    result = node_reply_status(node, &task->op, task->ticket, STATUS_OK);
     node_query_cluster(node, result);
     cluster = effects_alloc(node->fx, sizeof(*cluster));
     *cluster = *result->view.cluster;

@@ -73,7 +73,7 @@ void node_invite_make(struct node *node, struct node_task *task)
         node_task_end(node, task);
         return;
     }
-    result = node_reply_client(node, op, task->ticket, &(struct node_outcome){.status = STATUS_OK});
+    result = node_reply_status(node, op, task->ticket, STATUS_OK);
     node->ports.entropy.fill(node->ports.entropy.context, made.number, sizeof(made.number));
     result->status = seal_invite_write(&node->keyring, &made, invite_seeds(node), &out);
     result->invite.secret = writer_done(&out);

@@ -109,8 +109,7 @@ static void keys_finish(struct node *node, struct node_task *task, enum status s
         return;
     }
 
-    struct node_outcome outcome = {.status = status};
-    struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
+    struct result *result = node_reply_status(node, &task->op, task->ticket, status);
     uint64_t *ids;
     uint32_t count = keys_members(node, &ids);
     struct result_key_member *members = effects_alloc(node->fx, (count + 1) * sizeof(*members));

@@ -125,7 +125,6 @@ static void node_overlay_step(struct node *node, const struct kad_output *step)
 static void node_overlay_done(struct node *node, const struct kad_output *done)
 {
     struct node_task *task = node_task_find(node, done->lookup >> 1);
-    struct node_outcome outcome = {.status = STATUS_OK};
 
     for (unsigned i = 0; i < done->count; i++)
         node_overlay_meet(node, &done->contacts[i]);
@@ -136,7 +135,7 @@ static void node_overlay_done(struct node *node, const struct kad_output *done)
         return;
     }
 
-    struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
+    struct result *result = node_reply_status(node, &task->op, task->ticket, STATUS_OK);
     struct slice hops = effects_copy(node->fx, blob_slice(task->object));
 
     result->overlay.hops = (const struct result_hop *)(const void *)hops.data;

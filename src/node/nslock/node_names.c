@@ -35,7 +35,7 @@ static void names_done(struct node *node, struct node_task *child,
                crdt_object_decode(outcome->object, answer) == STATUS_OK &&
                answer->value_count == 1 &&
                node_log_names_reply(node, &task->op.list, answer->values[0].body, &list)) {
-        node_reply_client(node, &task->op, task->ticket, &(struct node_outcome){0})->list = list;
+        node_reply_status(node, &task->op, task->ticket, STATUS_OK)->list = list;
         node_pace_done(node, &task->op, task->started, STATUS_OK);
         node_task_end(node, task);
     } else if (outcome->status == STATUS_DEADLINE || outcome->status == STATUS_UNREACHABLE) {

@@ -270,7 +270,7 @@ static void holder_reply(struct node *node, struct nslock_holder *holder, enum s
 
     if (!holder->asker)
         return;
-    result = node_reply_client(node, op, holder->asker, &(struct node_outcome){.status = status});
+    result = node_reply_status(node, op, holder->asker, status);
     result->lock = op->kind == OP_NSLOCK ? holder->id : 0;
     result->is_nslock = status == STATUS_UNREACHABLE && holder->is_lost;
     holder->asker = 0;
@@ -356,7 +356,7 @@ void node_nslock_ask(struct node *node, const struct op *op, ticket asker)
     if (status == STATUS_OK)
         status = holder_new(node, op, asker);
     if (status != STATUS_OK)
-        (void)node_reply_client(node, op, asker, &(struct node_outcome){.status = status});
+        (void)node_reply_status(node, op, asker, status);
 }
 
 /* --- the phases. INCOMPLETE: the holder continues. */

@@ -312,7 +312,7 @@ static void snapshot_reply(struct node *node, struct nslock_holder *holder)
     const struct nslock_snapshot *snapshot = holder->snapshot;
     struct reader in = reader_over(buffer_slice(&snapshot->walk));
     struct result_list *list =
-        &node_reply_client(node, &holder->op, holder->asker, &(struct node_outcome){0})->list;
+        &node_reply_status(node, &holder->op, holder->asker, STATUS_OK)->list;
     size_t most = (size_t)snapshot->walked + snapshot->doubts.count;
     struct result_item *items =
         holder->op.list.is_count ? NULL : effects_alloc(node->fx, most * sizeof(*items) + 1);

@@ -186,9 +186,8 @@ static void poll_finish(struct node *node, struct node_task *task)
     const struct node_indexes *indexes = &node->state.sql->indexes;
     struct result_index *items = effects_alloc(node->fx, INDEXES_MAX * sizeof(*items));
     bool is_unsaved = task->op.ns.size > 0 && poll_waits(node) && node->is_full;
-    struct result *result = node_reply_client(
-        node, &(struct op){.kind = OP_INDEXES}, task->ticket,
-        &(struct node_outcome){.status = is_unsaved ? STATUS_NO_SPACE : STATUS_OK});
+    struct result *result = node_reply_status(node, &(struct op){.kind = OP_INDEXES}, task->ticket,
+                                              is_unsaved ? STATUS_NO_SPACE : STATUS_OK);
     struct reader all = node_broadcast_replies(node, task), in;
     uint16_t least[INDEXES_MAX], progress;
     uint64_t peer;

@@ -117,7 +117,7 @@ static void run_queue(struct node *node, const struct op *op, ticket asker, bool
     if (run && sql->asker_count < ASKERS_MAX && buffer_append(&run->askers, &asker, sizeof(asker)))
         sql->asker_count++;
     else
-        (void)node_reply_client(node, op, asker, &(struct node_outcome){.status = STATUS_OVERLOAD});
+        (void)node_reply_status(node, op, asker, STATUS_OVERLOAD);
     node_wake_by(node, SUBSYSTEM_SQL, node->now);
 }
 

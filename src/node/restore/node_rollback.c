@@ -191,7 +191,7 @@ static void run_send(struct node *node, const struct op *op, ticket id, node_rol
     struct op copy;
 
     if (!node_op_keep(&copy, &memory, op)) {
-        (void)node_reply_client(node, op, id, &(struct node_outcome){.status = STATUS_MEMORY});
+        (void)node_reply_status(node, op, id, STATUS_MEMORY);
         return;
     }
     effects_hold_blob(node->fx, memory);

@@ -531,6 +531,9 @@ void node_update_show(const struct crdt_object *object, struct result *result);
  * The caller may add to the result. */
 struct result *node_reply_client(struct node *node, const struct op *op, ticket asker,
                                  const struct node_outcome *outcome);
+/* The same for an outcome that has only a status. */
+struct result *node_reply_status(struct node *node, const struct op *op, ticket asker,
+                                 enum status status);
 /* Encodes a session token in the arena of this step. */
 void node_session_put(struct node *node, const struct crdt_session *session, struct slice *text);
 

@@ -233,3 +233,9 @@ struct result *node_reply_client(struct node *node, const struct op *op, ticket 
     effect->reply.result = result;
     return result;
 }
+
+struct result *node_reply_status(struct node *node, const struct op *op, ticket asker,
+                                 enum status status)
+{
+    return node_reply_client(node, op, asker, &(struct node_outcome){.status = status});
+}
