@@ -92,10 +92,8 @@ static void jobs_keep(struct node *node, struct node_task *task, uint64_t peer,
     struct writer out =
         effects_writer(node->fx, 3 + reply->jobs.size + reply->about.size + reply->rollback.size);
 
-    write_u16(&out, (uint16_t)reply->jobs.size);
-    write_slice(&out, reply->jobs);
-    write_u8(&out, (uint8_t)reply->about.size);
-    write_slice(&out, reply->about);
+    write_sized16(&out, reply->jobs);
+    write_sized8(&out, reply->about);
     write_slice(&out, reply->rollback);
     node_broadcast_keep(task, peer, writer_done(&out));
 }

@@ -55,8 +55,7 @@ static void listeners_list(struct node *node, enum listen_kind kind, struct slic
         if (pattern.size > 0 && !glob_matches(pattern, name))
             continue;
         write_u32(out, node_listen_count(node, kind, name));
-        write_u16(out, (uint16_t)name.size);
-        write_slice(out, name);
+        write_sized16(out, name);
     }
 }
 
@@ -171,8 +170,7 @@ struct slice node_listeners_total(struct node *node, const struct node_task *tas
         write_u32(&out, rows[i].count);
         if (task->op.channels.is_count)
             continue;
-        write_u16(&out, (uint16_t)rows[i].name.size);
-        write_slice(&out, rows[i].name);
+        write_sized16(&out, rows[i].name);
     }
     return writer_done(&out);
 }

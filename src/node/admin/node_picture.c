@@ -92,10 +92,8 @@ static void picture_keys(struct writer *out, const struct result *named)
 
         if (key->key.size > NAMED_SIZE_MAX || store_name_is_element(key->key))
             continue;
-        write_u8(out, (uint8_t)key->ns.size);
-        write_slice(out, key->ns);
-        write_u16(out, (uint16_t)key->key.size);
-        write_slice(out, key->key);
+        write_sized8(out, key->ns);
+        write_sized16(out, key->key);
         write_u64(out, key->rate + key->since_ms); /* it has one of them */
         count++;
     }

@@ -87,8 +87,7 @@ struct slice node_spaces_tell(struct node *node, bool with_ttls)
     while (reader_left(&in) > 0 && node_sizes_read(&in, &row.name, &row.keys, &row.bytes)) {
         struct spaces_share share = shares[node_class(node, row.name)];
 
-        write_u8(&out, (uint8_t)row.name.size);
-        write_slice(&out, row.name);
+        write_sized8(&out, row.name);
         write_u64(&out, spaces_scale(row.keys, share));
         write_u64(&out, spaces_scale(row.bytes, share));
         if (!with_ttls)
@@ -248,8 +247,7 @@ struct slice node_spaces_total(struct node *node, const struct node_task *task)
             out.data[0] |= SPACES_PARTIAL;
             break;
         }
-        write_u8(&out, (uint8_t)rows[i].name.size);
-        write_slice(&out, rows[i].name);
+        write_sized8(&out, rows[i].name);
         write_u64(&out, rows[i].keys);
         write_u64(&out, rows[i].bytes);
         write_u64(&out, rows[i].expiring);

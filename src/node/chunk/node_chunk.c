@@ -382,10 +382,8 @@ static void deletions_add(struct node *node, const struct node_task *round, cons
     if (!out.data)
         return; /* it will be found as an orphan */
     write_u64(&out, round->hash_prefix);
-    write_u8(&out, (uint8_t)round->op.ns.size);
-    write_slice(&out, round->op.ns);
-    write_u16(&out, (uint16_t)key.size);
-    write_slice(&out, key);
+    write_sized8(&out, round->op.ns);
+    write_sized16(&out, key);
     names->size += size;
 }
 

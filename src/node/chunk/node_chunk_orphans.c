@@ -146,8 +146,7 @@ static void orphan_keep(const struct node *node, const struct orphan_scan *scan,
         (next = blob_new(2 + scan->root_key.size + scan->root.size))) {
         struct writer out = writer_over(next->data, next->size);
 
-        write_u16(&out, (uint16_t)scan->root_key.size);
-        write_slice(&out, scan->root_key);
+        write_sized16(&out, scan->root_key);
         write_slice(&out, scan->root);
     }
     blob_drop(kept);

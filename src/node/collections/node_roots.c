@@ -32,10 +32,8 @@ static void node_roots_note(struct node *node, struct slice ns, struct slice key
                       size);
     if (!out.data)
         return;
-    write_u8(&out, (uint8_t)ns.size);
-    write_slice(&out, ns);
-    write_u16(&out, (uint16_t)key.size);
-    write_slice(&out, key);
+    write_sized8(&out, ns);
+    write_sized16(&out, key);
     /* The elements of one collection arrive together. */
     if (node->state.roots->last >= node->state.roots->soon &&
         node->state.roots->last + size == node->state.roots->keys.size &&

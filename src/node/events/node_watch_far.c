@@ -36,10 +36,8 @@ static struct slice far_wanted(struct node *node, const struct op *op)
     size_t size = 3 + op->ns.size + prefix.size;
     struct writer out = effects_writer(node->fx, size);
 
-    write_u8(&out, (uint8_t)op->ns.size);
-    write_slice(&out, op->ns);
-    write_u16(&out, (uint16_t)prefix.size);
-    write_slice(&out, prefix);
+    write_sized8(&out, op->ns);
+    write_sized16(&out, prefix);
     return writer_done(&out);
 }
 

@@ -84,8 +84,7 @@ static struct slice index_group_name(bool is_prefix, struct slice ns, struct sli
     struct writer out = writer_over(buffer, GROUP_NAME_MAX);
 
     write_u8(&out, is_prefix);
-    write_u8(&out, (uint8_t)ns.size);
-    write_slice(&out, ns);
+    write_sized8(&out, ns);
     write_slice(&out, key);
     return writer_done(&out);
 }
@@ -186,10 +185,8 @@ void node_watch_each(struct node *node, struct slice ns, struct slice key, node_
 
 static void index_write(struct writer *out, struct slice ns, struct slice prefix)
 {
-    write_u8(out, (uint8_t)ns.size);
-    write_slice(out, ns);
-    write_u16(out, (uint16_t)prefix.size);
-    write_slice(out, prefix);
+    write_sized8(out, ns);
+    write_sized16(out, prefix);
 }
 
 /* Writes the namespaces that have more than `listed_max` groups, and the groups of the others. */

@@ -23,8 +23,7 @@ static struct hash16 record_hash(const uint8_t *seed, const struct node_task *ta
     write_u8(&out, (uint8_t)op->kind);
     write_u8(&out, op->kv.is_emptied ? 0 : node_op_type_byte(op)); /* as the client sent it */
     write_u64(&out, task->idempotency.has_default_ttl ? 0 : op->kv.ttl_ms);
-    write_u16(&out, (uint16_t)name.size);
-    write_slice(&out, name);
+    write_sized16(&out, name);
     write_slice(&out, op->kv.meta);
     write_bytes(&out, body.bytes, sizeof(body.bytes));
     ensure(!out.is_full);
@@ -58,8 +57,7 @@ struct slice node_record_meta(struct node *node, const struct node_task *task, s
     record_write_retry(node, task, &out);
     if (value.size > 0 && out.size + RECORD_FIELD_SIZE + value.size <= META_SIZE_MAX) {
         write_u8(&out, RECORD_VALUE_TAG);
-        write_u16(&out, (uint16_t)value.size);
-        write_slice(&out, value);
+        write_sized16(&out, value);
     }
     return writer_done(&out);
 }

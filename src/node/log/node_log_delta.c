@@ -33,8 +33,7 @@ static size_t delta_common(const uint8_t *a, const uint8_t *b, size_t most)
 
 static void delta_put_pair(struct writer *out, struct slice added, size_t offset, size_t size)
 {
-    write_u32(out, (uint32_t)added.size);
-    write_slice(out, added);
+    write_sized32(out, added);
     write_u32(out, (uint32_t)offset);
     write_u32(out, (uint32_t)size);
 }

@@ -53,8 +53,7 @@ struct slice node_log_names_request(struct node *node, const struct op_list *lis
     write_u32(&out, list->is_snapshot ? LIST_SNAPSHOT_MAX
                     : list->limit     ? list->limit
                                       : LIST_LIMIT_DEFAULT);
-    write_u16(&out, (uint16_t)list->prefix.size);
-    write_slice(&out, list->prefix);
+    write_sized16(&out, list->prefix);
     write_slice(&out, list->is_snapshot ? SLICE_NONE : list->after);
     return writer_done(&out);
 }
@@ -316,15 +315,11 @@ static bool walk_answer(struct node *node, const struct node_log *log, const str
         if (next.gone <= wall_ms || is_full)
             continue;
         count++;
-        if (walk->mode != WALK_COUNT) {
-            write_u16(&out, (uint16_t)next.key.size);
-            write_slice(&out, next.key);
-        }
+        if (walk->mode != WALK_COUNT)
+            write_sized16(&out, next.key);
     }
-    if (!is_full && bound.size > 0) {
-        write_u16(&out, (uint16_t)bound.size);
-        write_slice(&out, bound);
-    }
+    if (!is_full && bound.size > 0)
+        write_sized16(&out, bound);
     if (out.is_full || (walk->mode != WALK_PAGE && (is_full || bound.size > 0)))
         return false;
     /* Only the store's periodic check finds a lost row of the index, unless the total shows it. */

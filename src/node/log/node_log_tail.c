@@ -28,10 +28,8 @@ struct blob *node_log_tail_encode(const struct log_tail *tail)
     write_u64(&out, tail->closed);
     write_u64(&out, tail->keys);
     write_u32(&out, tail->locks);
-    write_u32(&out, (uint32_t)tail->chosen.size);
-    write_slice(&out, tail->chosen);
-    write_u32(&out, (uint32_t)tail->proposed.size);
-    write_slice(&out, tail->proposed);
+    write_sized32(&out, tail->chosen);
+    write_sized32(&out, tail->proposed);
     write_slice(&out, tail->replies);
     return bytes;
 }
@@ -97,8 +95,7 @@ static void tail_put_row(struct writer *out, const struct log_change *change)
     *out = whole;
     write_u64(out, 0);
     write_u32(out, change->writer);
-    write_u32(out, (uint32_t)value.size);
-    write_slice(out, value);
+    write_sized32(out, value);
 }
 
 struct blob *node_log_entry_encode(const struct log_entry *entry)

@@ -268,8 +268,7 @@ void node_census_message(struct node *node, uint64_t peer, const struct frame *f
     task = task ? task : node_broadcast_find(node, &node_keys_broadcast, frame->request);
     if (!task || !node_broadcast_awaits(node, task, peer))
         return;
-    write_u8(&out, (uint8_t)census->keys_held.size);
-    write_slice(&out, census->keys_held);
+    write_sized8(&out, census->keys_held);
     write_slice(&out, census->cells);
     node_broadcast_keep(task, peer, writer_done(&out));
     node_broadcast_subtree_replied(node, task, peer, true);

@@ -58,10 +58,8 @@ bool node_flush_append(struct buffer *keys, struct slice ns, struct slice key)
     if (!at)
         return false;
     out = writer_over(at, size);
-    write_u8(&out, (uint8_t)ns.size);
-    write_slice(&out, ns);
-    write_u16(&out, (uint16_t)key.size);
-    write_slice(&out, key);
+    write_sized8(&out, ns);
+    write_sized16(&out, key);
     keys->size += size;
     return true;
 }

@@ -34,11 +34,9 @@ static void direct_note_events(struct direct *direct, const struct direct_key *k
 
     if (!out.data)
         direct->status = STATUS_UNSUPPORTED;
-    write_u16(&out, (uint16_t)key->name.size);
-    write_slice(&out, key->name);
+    write_sized16(&out, key->name);
     write_u64(&out, key->now.exists ? key->now.value.stamp : 1);
-    write_u32(&out, (uint32_t)events.size);
-    write_slice(&out, events);
+    write_sized32(&out, events);
     direct->events.size += out.size;
 }
 

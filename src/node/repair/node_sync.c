@@ -138,10 +138,8 @@ static void batch_give(struct node_batch *batch, struct slice row_key, struct sl
         return;
     }
     out = writer_over(room, size);
-    write_u16(&out, (uint16_t)row_key.size);
-    write_slice(&out, row_key);
-    write_u32(&out, (uint32_t)object.size);
-    write_slice(&out, object);
+    write_sized16(&out, row_key);
+    write_sized32(&out, object);
     batch->items.size += out.size;
 }
 

@@ -21,8 +21,7 @@ void rollback_count(struct rollback_run *run, const struct rollback_key *key)
     if (!out.data)
         return;
     write_u8(&out, (uint8_t)change);
-    write_u16(&out, (uint16_t)key->name.size);
-    write_slice(&out, key->name);
+    write_sized16(&out, key->name);
     run->names.size += out.size;
 }
 
@@ -100,8 +99,7 @@ struct slice node_rollback_job_encode(struct node *node)
     write_u64(&out, run->tally.checked);
     for (unsigned i = 0; i < ROLLBACK_CHANGES; i++)
         write_u64(&out, run->tally.counts[i]);
-    write_u8(&out, (uint8_t)job->about.size);
-    write_slice(&out, job->about);
+    write_sized8(&out, job->about);
     for (struct reader in = reader_over(job->rollback->names); reader_left(&in) > 0;) {
         size_t start = in.at;
         bool is_failed = read_u8(&in) == ROLLBACK_FAILED;

@@ -195,8 +195,7 @@ void node_broadcast_keep(struct node_task *task, uint64_t peer, struct slice rep
     }
     out = writer_over(task->object->data + BROADCAST(task)->used, size - BROADCAST(task)->used);
     write_u64(&out, peer);
-    write_u32(&out, (uint32_t)reply.size);
-    write_slice(&out, reply);
+    write_sized32(&out, reply);
     BROADCAST(task)->used = (uint32_t)size;
 }
 

@@ -69,6 +69,25 @@ static inline void bitmap_clear(uint8_t *bits, size_t at)
     bits[at / 8] &= (uint8_t) ~(1u << at % 8);
 }
 
+/* Append the size of a slice in 8, 16 or 32 bits, and then its bytes. The size must fit. */
+static inline void write_sized8(struct writer *out, struct slice bytes)
+{
+    write_u8(out, (uint8_t)bytes.size);
+    write_slice(out, bytes);
+}
+
+static inline void write_sized16(struct writer *out, struct slice bytes)
+{
+    write_u16(out, (uint16_t)bytes.size);
+    write_slice(out, bytes);
+}
+
+static inline void write_sized32(struct writer *out, struct slice bytes)
+{
+    write_u32(out, (uint32_t)bytes.size);
+    write_slice(out, bytes);
+}
+
 /* What a MESH is about. */
 enum mesh_about {
     MESH_KEYS = 1,     /* by live copies: node_copies.c */

@@ -248,8 +248,7 @@ static bool list_pack(struct node *node, struct node_read *read, const struct st
     if (!room)
         return false;
     out = writer_over(room, size);
-    write_u16(&out, (uint16_t)key.size);
-    write_slice(&out, key);
+    write_sized16(&out, key);
     write_u32(&out, (uint32_t)crdt_object_size(object));
     if (crdt_object_encode(object, &out) != STATUS_OK)
         ensure_unreachable();

@@ -512,10 +512,8 @@ static enum status scan_pack(struct node *node, struct node_read *read, const st
             continue;
         if (read->rows.size > 0)
             scan_pack_head(read, row->key, out);
-        write_u16(out, (uint16_t)row->key.size);
-        write_slice(out, row->key);
-        write_u32(out, (uint32_t)body.size);
-        write_slice(out, body);
+        write_sized16(out, row->key);
+        write_sized32(out, body);
     }
     if (read->rows.size > 0 && event->loaded.status == STATUS_END)
         scan_pack_head(read, SLICE_NONE, out);

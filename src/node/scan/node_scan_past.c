@@ -86,10 +86,8 @@ struct slice node_scan_withhold(struct node *node, const struct node_task *task,
 
         if (!scan_is_final(node, task, row_key, row, bitmap_has(done->apart, i)))
             row = slice_text(DOUBT);
-        write_u16(&out, (uint16_t)row_key.size);
-        write_slice(&out, row_key);
-        write_u32(&out, (uint32_t)row.size);
-        write_slice(&out, row);
+        write_sized16(&out, row_key);
+        write_sized32(&out, row);
     }
     return writer_done(&out);
 }
@@ -114,10 +112,8 @@ enum status node_scan_keep_head(struct node *node, struct node_read *read, struc
     out = buffer_writer(&read->rows, 6 + row_key.size + head.size);
     if (!out.data || head.size == 0)
         return STATUS_MEMORY;
-    write_u16(&out, (uint16_t)row_key.size);
-    write_slice(&out, row_key);
-    write_u32(&out, (uint32_t)head.size);
-    write_slice(&out, head);
+    write_sized16(&out, row_key);
+    write_sized32(&out, head);
     read->rows.size = out.size;
     return STATUS_OK;
 }

@@ -39,8 +39,7 @@ static struct slice check_key(uint64_t home, struct slice id, struct slice check
     struct writer out = writer_over(room, KEY_SIZE_MAX_OF_CHECK);
 
     write_u64(&out, home);
-    write_u8(&out, (uint8_t)id.size);
-    write_slice(&out, id);
+    write_sized8(&out, id);
     write_slice(&out, check);
     return writer_done(&out);
 }
@@ -220,11 +219,9 @@ static void checks_tell(struct node *node, const struct catalog_instance *instan
 
         if (!check)
             continue;
-        write_u8(&out, (uint8_t)said.id.size);
-        write_slice(&out, said.id);
+        write_sized8(&out, said.id);
         write_u8(&out, (uint8_t)check->health);
-        write_u16(&out, (uint16_t)output.size);
-        write_slice(&out, output);
+        write_sized16(&out, output);
     }
     message.health = (struct message_health){.home = instance->home,
                                              .id = instance->id,
