@@ -17,7 +17,7 @@ void node_stored(struct node *node, const struct event *event);
 /* node_dispatch.c */
 extern const struct task_handlers node_task_handlers[];
 
-/* node_gossip.c, node_overlay.c, node_quorum_output.c: the outputs of modules */
+/* node_quorum_output.c */
 void node_quorum_emit(void *context, const struct quorum_output *output);
 
 /* node_message.c */

@@ -60,7 +60,6 @@ static uint64_t spaces_scale(uint64_t count, struct spaces_share share)
                                  (count % share.held * share.owned + share.held / 2) / share.held;
 }
 
-/* Future and former replicas hold extra copies. Their share is estimated and left out. */
 /* The first byte of a peer's answer. Older peers neither request nor send TTLs. */
 #define SPACES_ESTIMATE 1u
 #define SPACES_TTLS 2u    /* each row ends with the two numbers of node_sizes_ttls */
@@ -68,6 +67,7 @@ static uint64_t spaces_scale(uint64_t count, struct spaces_share share)
 #define SPACES_TOTAL 8u   /* it is the total of a subtree of cells */
 #define SPACES_ROW 33u    /* bytes of a row with TTLs, without its name */
 
+/* Future and former replicas hold extra copies. Their share is estimated and left out. */
 struct slice node_spaces_tell(struct node *node, bool with_ttls)
 {
     struct writer all = effects_writer(node->fx, SIZES_FACTS_MAX);

@@ -43,10 +43,6 @@ bool node_list_repeats(struct node *node, struct node_task *task, const struct q
 struct watch_cursor node_list_cursor(const struct node *node, const struct node_task *task,
                                      const struct quorum_output *done);
 
-/* --- node_nslock_holder.c, node_nslock_lease.c: the lock on whole namespaces (node_nslock.h) */
-
-/* Advances all locks, and passes the requests that they no longer delay to `start`. */
-
 /* --- node_page.c */
 
 /* Handles a coordinator's query for a page of this peer's key index. */
@@ -55,14 +51,11 @@ void node_list_asked(struct node *node, uint64_t peer, const struct frame *frame
 /* Continues such a query with rows from the disk. */
 void node_list_loaded(struct node *node, struct node_read *read, const struct event *event);
 
-/* --- node_restore.c, node_restore_row.c */
+/* --- node_scan.c */
 
 /* An owner has answered a scan with the GC epoch of its partition. */
 void node_scan_note_epoch(struct node *node, uint64_t request,
                           const struct message_scanned *scanned);
-
-/* --- node_scan.c */
-
 /* Sends a scan's query to one owner, which may be this peer. */
 void node_scan_send(struct node *node, const struct quorum_output *ask);
 /* Delivers the merged page of a scan, or its error. */
