@@ -46,7 +46,6 @@ void node_gc_anew_lost(struct node *node, uint32_t partition);
 /* Returns whether the effects of these two calls are on disk. If not, the tick writes them. */
 bool node_gc_anew_is_saved(const struct node *node);
 void node_gc_anew_tick(struct node *node);
-void node_gc_anew_stored(struct node *node, const struct node_write *write, enum status status);
 /* Returns whether a forgotten peer may still return. */
 bool node_gc_is_awaiting(const struct node *node);
 

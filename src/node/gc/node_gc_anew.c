@@ -106,6 +106,18 @@ void node_gc_all_unseen(struct node *node)
     node->state.gc->unseen += ANEW_UNSEEN;
 }
 
+static void node_gc_anew_stored(struct node *node, const struct node_write *write,
+                                enum status status)
+{
+    (void)write;
+    if (node->state.gc->anew.writes == 0)
+        return; /* this peer has joined another cluster meanwhile */
+    node->state.gc->anew.writes--;
+    node->state.gc->anew.is_due |= status != STATUS_OK;
+    if (node_gc_anew_is_saved(node))
+        node->state.gc->anew.unsaved = 0;
+}
+
 static void anew_write(struct node *node, const struct store_row *rows, uint32_t count)
 {
     struct node_write *write = node->is_read_only ? NULL : node_write_start(node, rows, count);
@@ -141,17 +153,6 @@ static void anew_save(struct node *node)
     }
     if (count > 0)
         anew_write(node, rows, count);
-}
-
-void node_gc_anew_stored(struct node *node, const struct node_write *write, enum status status)
-{
-    (void)write;
-    if (node->state.gc->anew.writes == 0)
-        return; /* this peer has joined another cluster meanwhile */
-    node->state.gc->anew.writes--;
-    node->state.gc->anew.is_due |= status != STATUS_OK;
-    if (node_gc_anew_is_saved(node))
-        node->state.gc->anew.unsaved = 0;
 }
 
 bool node_gc_anew_is_saved(const struct node *node)

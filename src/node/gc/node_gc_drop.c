@@ -208,6 +208,22 @@ static void drop_tell(struct node *node, struct gc_round *round)
     round->is_told = true;
 }
 
+/* A row was not dropped after all: the write queued behind the drop replaces it. */
+static void node_write_undropped(struct node *node, uint64_t write_ticket, struct slice row_key,
+                                 const struct gc_item *item)
+{
+    struct node_write *next = node_write_next(node, write_ticket, row_key);
+
+    if (!next)
+        return;
+    next->before = item->fingerprint;
+    next->had_before = true;
+    next->had_bytes = item->bytes;
+    next->had_gone = item->gone;
+    next->was_dead = item->is_dead;
+    next->was_split = item->is_split;
+}
+
 static void drop_stored(struct node *node, struct gc_round *round, uint64_t write,
                         enum status status)
 {
@@ -250,20 +266,4 @@ void node_gc_dropped(struct node *node, struct gc_round *round, uint64_t write, 
     if (round->state == GC_DROP && round->peer == node->self && !round->is_told)
         drop_tell(node, round);
     drop_more(node, round);
-}
-
-/* A row was not dropped after all: the write queued behind the drop replaces it. */
-void node_write_undropped(struct node *node, uint64_t write_ticket, struct slice row_key,
-                          const struct gc_item *item)
-{
-    struct node_write *next = node_write_next(node, write_ticket, row_key);
-
-    if (!next)
-        return;
-    next->before = item->fingerprint;
-    next->had_before = true;
-    next->had_bytes = item->bytes;
-    next->had_gone = item->gone;
-    next->was_dead = item->is_dead;
-    next->was_split = item->is_split;
 }

@@ -37,8 +37,6 @@ void node_gc_ballot_row(struct node *node, uint32_t partition, const struct sync
                         bool is_purging, struct store_row *row);
 void node_gc_drop(struct node *node, struct gc_round *round);
 void node_gc_dropped(struct node *node, struct gc_round *round, uint64_t write, enum status status);
-void node_write_undropped(struct node *node, uint64_t write_ticket, struct slice row_key,
-                          const struct gc_item *item);
 
 /* node_gc_history.c */
 /* Returns whether history needs the row in node->object_a, and notes that. */

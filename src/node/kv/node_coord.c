@@ -243,6 +243,30 @@ static bool coord_resumes(struct node *node, struct node_task *task,
     return effect != ATTEMPT_UNKNOWN;
 }
 
+/* What the task keeps may be older than a drop: it is not merged. A read is made again. A write of
+ * ours that has left is in our row by now, and goes out again as that; if it is not, nobody can say
+ * what became of it. False: the task is on another way. */
+static bool node_gc_forgets(struct node *node, struct node_task *task,
+                            const struct crdt_object *row)
+{
+    bool is_written = task->coord.is_written;
+
+    if (task->gc >= node_gc_number(node, task->hash_prefix))
+        return true;
+    blob_drop(&task->object);
+    task->gc = node_gc_number(node, task->hash_prefix);
+    if (is_written && !crdt_object_covers(row, &task->coord.dot, 1)) {
+        node_task_fail(node, task, STATUS_DEADLINE);
+        return false;
+    }
+    if (task->coord.is_read_done && !is_written) {
+        task->coord.is_read_done = false;
+        node_task_pause(node, task);
+        return false;
+    }
+    return true;
+}
+
 static void coord_write(struct node *node, struct node_task *task, enum status status,
                         struct slice row)
 {
@@ -384,27 +408,4 @@ void node_coord_done(struct node *node, struct node_task *task, const struct quo
         node_coord_wrote(node, task, &node->object_a, &outcome);
     node_session_next(node, task, done, &outcome);
     node_finish(node, task, &outcome);
-}
-
-/* What the task keeps may be older than a drop: it is not merged. A read is made again. A write of
- * ours that has left is in our row by now, and goes out again as that; if it is not, nobody can say
- * what became of it. False: the task is on another way. */
-bool node_gc_forgets(struct node *node, struct node_task *task, const struct crdt_object *row)
-{
-    bool is_written = task->coord.is_written;
-
-    if (task->gc >= node_gc_number(node, task->hash_prefix))
-        return true;
-    blob_drop(&task->object);
-    task->gc = node_gc_number(node, task->hash_prefix);
-    if (is_written && !crdt_object_covers(row, &task->coord.dot, 1)) {
-        node_task_fail(node, task, STATUS_DEADLINE);
-        return false;
-    }
-    if (task->coord.is_read_done && !is_written) {
-        task->coord.is_read_done = false;
-        node_task_pause(node, task);
-        return false;
-    }
-    return true;
 }

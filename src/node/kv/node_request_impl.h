@@ -48,7 +48,6 @@ void node_coord_wrote(struct node *node, const struct node_task *task,
 /* node_coord.c */
 void node_coord_begin(struct node *node, struct node_task *task);
 bool node_coord_put(struct node *node, struct node_task *task);
-bool node_gc_forgets(struct node *node, struct node_task *task, const struct crdt_object *row);
 
 /* node_forward.c */
 bool node_forward_is_first(struct node *node, const struct node_task *task,
@@ -215,6 +214,5 @@ void node_verify_show(struct node *node, const struct node_task *task, struct sl
                       struct result *result);
 void node_verify_begin(struct node *node, struct node_task *task);
 bool node_verify_answered(struct node *node, uint64_t request, const struct quorum_answer *answer);
-void node_lag_ask(struct node *node, const struct node_task *task, uint64_t to);
 
 #endif

@@ -135,6 +135,19 @@ static void verify_ask(struct node *node, const struct node_task *task, uint64_t
         (void)node_send(node, id8, &head, &get); /* silence shows as DEADLINE */
 }
 
+static void node_lag_ask(struct node *node, const struct node_task *task, uint64_t to)
+{
+    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
+    struct frame head = {.priority = 1, .request = task->id};
+    struct message ask = {.kind = MESSAGE_HINT_ASK};
+
+    ask.hint_ask.row_key = node_row_key(node, task->op.ns, task->op.key, room);
+    if (to == node->self)
+        node_lag_asked(node, to, &head, &ask.hint_ask);
+    else
+        (void)node_send(node, to, &head, &ask);
+}
+
 void node_verify_begin(struct node *node, struct node_task *task)
 {
     static const struct task_handlers handlers = {.expired = node_verify_finish};
@@ -194,19 +207,6 @@ bool node_verify_answered(struct node *node, uint64_t request, const struct quor
     if (open == 0)
         node_verify_finish(node, task);
     return true;
-}
-
-void node_lag_ask(struct node *node, const struct node_task *task, uint64_t to)
-{
-    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
-    struct frame head = {.priority = 1, .request = task->id};
-    struct message ask = {.kind = MESSAGE_HINT_ASK};
-
-    ask.hint_ask.row_key = node_row_key(node, task->op.ns, task->op.key, room);
-    if (to == node->self)
-        node_lag_asked(node, to, &head, &ask.hint_ask);
-    else
-        (void)node_send(node, to, &head, &ask);
 }
 
 void node_lag_asked(struct node *node, uint64_t peer, const struct frame *frame,

@@ -118,6 +118,13 @@ void node_keys_tell(struct node *node, uint64_t peer, uint64_t stamp, uint64_t b
     (void)node_send_plain(node, peer, &ours);
 }
 
+/* Has a ring written that could not be. */
+static void node_keys_tick(struct node *node)
+{
+    if (!node_keys_are_saved(node))
+        keys_save(node);
+}
+
 bool node_keys_saved(struct node *node, const struct event *event)
 {
     struct node_keys *keys = node->state.keys;
@@ -138,12 +145,6 @@ bool node_keys_are_saved(const struct node *node)
 {
     return node->state.keys->saved_stamp == node->keyring.stamp &&
            node->state.keys->saved_by == node->keyring.by;
-}
-
-void node_keys_tick(struct node *node)
-{
-    if (!node_keys_are_saved(node))
-        keys_save(node);
 }
 
 void node_keys_foreign(struct node *node, uint16_t key_id, const struct address *from)

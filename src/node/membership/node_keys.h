@@ -30,8 +30,6 @@ struct message node_keys_message(struct node *node);
 void node_keys_tell(struct node *node, uint64_t peer, uint64_t stamp, uint64_t by);
 /* Tells whether the ring in use is on our disk. */
 bool node_keys_are_saved(const struct node *node);
-/* Has a ring written that could not be. */
-void node_keys_tick(struct node *node);
 /* Somebody uses a key we do not have. */
 void node_keys_foreign(struct node *node, uint16_t key_id, const struct address *from);
 

@@ -16,7 +16,6 @@ void node_overlay_message(struct node *node, uint64_t peer, const struct address
                           const struct message *message);
 struct slice node_overlay_nearest(struct node *node, uint64_t id8);
 void node_overlay_ask(struct node *node, uint64_t id8, const struct address *address);
-void node_overlay_meet(struct node *node, const struct contact *contact);
 
 /* node_keys_ask.c */
 /* Starts a keyring command for the subtrees of cells from bit `from` on. */

@@ -121,6 +121,18 @@ static void node_overlay_step(struct node *node, const struct kad_output *step)
     task->object = grown;
 }
 
+/* Somebody the overlay found: if it belongs to our cell, ask for its record, so that it becomes a
+ * member of our view. */
+static void node_overlay_meet(struct node *node, const struct contact *contact)
+{
+    uint64_t id8 = id_prefix(&contact->id);
+
+    if (id8 == node->self || swim_find(node->swim, id8) || !node_is_in_cell(node, &contact->id) ||
+        seal_peer_add(node->seal, contact->public_key) != STATUS_OK)
+        return;
+    node_overlay_ask(node, id8, &contact->address);
+}
+
 /* A lookup ended: show it, or go to those it found. */
 static void node_overlay_done(struct node *node, const struct kad_output *done)
 {
@@ -153,18 +165,6 @@ void node_overlay_ask(struct node *node, uint64_t id8, const struct address *add
 
     bytes_store_u64(subjects, id8);
     node_send_bare(node, id8, address, &get, 1);
-}
-
-/* Somebody the overlay found: if it belongs to our cell, ask for its record, so that it becomes a
- * member of our view. */
-void node_overlay_meet(struct node *node, const struct contact *contact)
-{
-    uint64_t id8 = id_prefix(&contact->id);
-
-    if (id8 == node->self || swim_find(node->swim, id8) || !node_is_in_cell(node, &contact->id) ||
-        seal_peer_add(node->seal, contact->public_key) != STATUS_OK)
-        return;
-    node_overlay_ask(node, id8, &contact->address);
 }
 
 bool node_overlay_is_watched(void *context, const struct node_id *id)

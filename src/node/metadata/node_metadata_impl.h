@@ -38,8 +38,4 @@ struct space_settings node_space_own(const struct space_record *record);
 bool node_space_is_there(const struct space_record *record);
 void node_space_describe(struct node *node, struct slice name, struct result_space *shown);
 
-/* node_tokens.c */
-/* A change of tokens is durable, or not: answers who asked for it. */
-void node_tokens_stored(struct node *node, struct node_task *task, enum status status);
-
 #endif

@@ -117,19 +117,8 @@ const struct node_subsystem node_tokens_subsystem = {.list = &tokens_replicated}
 
 /* --- what an operator asks */
 
-/* A change holds at once, here and at everybody; it is answered when it is on this peer's disk. */
-static void tokens_change(struct node *node, struct node_task *task, const struct token *token)
-{
-    const struct message message = node_replicated_message(node, SUBSYSTEM_TOKENS, token);
-    enum status status = node->is_read_only ? STATUS_READ_ONLY : tokens_take(node, token, task->id);
-
-    if (status == STATUS_OK)
-        node_send_all(node, &message);
-    else
-        node_tokens_stored(node, task, status);
-}
-
-void node_tokens_stored(struct node *node, struct node_task *task, enum status status)
+/* A change of tokens is durable, or not: answers who asked for it. */
+static void node_tokens_stored(struct node *node, struct node_task *task, enum status status)
 {
     const struct node_outcome outcome = {.status = status};
     const struct op op = {.kind = OP_TOKENS}; /* what a result shows must outlive the task */
@@ -148,6 +137,18 @@ void node_tokens_stored(struct node *node, struct node_task *task, enum status s
         }
     }
     node_task_end(node, task);
+}
+
+/* A change holds at once, here and at everybody; it is answered when it is on this peer's disk. */
+static void tokens_change(struct node *node, struct node_task *task, const struct token *token)
+{
+    const struct message message = node_replicated_message(node, SUBSYSTEM_TOKENS, token);
+    enum status status = node->is_read_only ? STATUS_READ_ONLY : tokens_take(node, token, task->id);
+
+    if (status == STATUS_OK)
+        node_send_all(node, &message);
+    else
+        node_tokens_stored(node, task, status);
 }
 
 static void tokens_add(struct node *node, struct node_task *task)

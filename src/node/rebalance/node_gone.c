@@ -63,6 +63,22 @@ bool node_gone_is_missed(void *context, uint64_t id8)
     return record && record->state != PLACE_OUT;
 }
 
+/* Forgets all about a peer that is gone for good, and may come back as any stranger comes. */
+static void node_peer_drop(struct node *node, uint64_t id8)
+{
+    struct node_peer *peer = node_peer_find(node, id8);
+
+    ensure(id8 != node->self);
+    balance_forget(node->balance, id8);
+    if (peer && peer->link)
+        node_link_close(node, peer->link, STATUS_CLOSED);
+    seal_peer_remove(node->seal, id8);
+    if (!peer)
+        return;
+    node_watch_asked(node, id8, &(struct message_watch){.wanted = SLICE_NONE}); /* wants no more */
+    node_peer_remove(node, peer);
+}
+
 void node_gone_member(struct node *node, uint64_t id8, struct slice id)
 {
     if (swim_find(node->swim, id8))
@@ -106,20 +122,4 @@ enum status node_gone_merge(struct node *node, const struct place_record *record
     gone_row(node, NODE_SYS_PLACE, slice_of(spare->id.bytes, NODE_ID_SIZE));
     place_remove(node->place, id_prefix(&spare->id));
     return place_merge(node->place, record);
-}
-
-/* Forgets all about a peer that is gone for good, and may come back as any stranger comes. */
-void node_peer_drop(struct node *node, uint64_t id8)
-{
-    struct node_peer *peer = node_peer_find(node, id8);
-
-    ensure(id8 != node->self);
-    balance_forget(node->balance, id8);
-    if (peer && peer->link)
-        node_link_close(node, peer->link, STATUS_CLOSED);
-    seal_peer_remove(node->seal, id8);
-    if (!peer)
-        return;
-    node_watch_asked(node, id8, &(struct message_watch){.wanted = SLICE_NONE}); /* wants no more */
-    node_peer_remove(node, peer);
 }

@@ -40,7 +40,6 @@ void node_forget_ask(struct node *node, unsigned kind, uint64_t subject);
 
 /* node_gone.c */
 enum status node_gone_merge(struct node *node, const struct place_record *record);
-void node_peer_drop(struct node *node, uint64_t id8);
 
 /* node_handoff.c */
 struct node_handoff *node_handoff_find(struct node_handoffs *handoffs, uint32_t partition);
@@ -113,7 +112,6 @@ void node_place_begin(struct node *node);
 void node_place_relive(struct node *node);
 void node_place_step(struct node *node, uint64_t cell);
 void node_place_other(struct node *node, uint64_t id8, enum place_state state);
-bool node_drop_defers(struct node *node, struct slice record);
 
 /* node_step.c */
 void node_step_heard(struct node *node, uint64_t peer, uint64_t cell);

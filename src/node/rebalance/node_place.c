@@ -32,6 +32,29 @@ static void place_changed(struct node *node, const struct place_record *record, 
     node_call_hooks(place_changed, node, id8);
 }
 
+static bool node_drop_defers(struct node *node, struct slice record)
+{
+    struct node_handoffs *handoffs = node->state.handoffs;
+    size_t had = handoffs->later ? handoffs->later->size : 0;
+    struct blob *grown;
+
+    if (handoffs->drop_open == 0)
+        return false;
+    if (record.size > PLACE_RECORD_SIZE_MAX || had + record.size + 2 > HANDOFF_LATER_MAX)
+        return true; /* the digests tell that it is missing */
+    grown = blob_new(had + record.size + 2);
+    if (!grown)
+        return true;
+    if (had)
+        memcpy(grown->data, handoffs->later->data, had);
+    grown->data[had] = (uint8_t)(record.size >> 8);
+    grown->data[had + 1] = (uint8_t)record.size;
+    memcpy(grown->data + had + 2, record.data, record.size);
+    blob_drop(&handoffs->later);
+    handoffs->later = grown;
+    return true;
+}
+
 void node_place_received(struct node *node, struct slice bytes)
 {
     struct place_record record;
@@ -311,29 +334,6 @@ void node_place_start(struct node *node)
         return; /* what we hold from before goes to its owners first */
     if (!record || record->state == PLACE_OUT || (is_changed && record->state == PLACE_JOINING))
         node_place_set(node, PLACE_JOINING);
-}
-
-bool node_drop_defers(struct node *node, struct slice record)
-{
-    struct node_handoffs *handoffs = node->state.handoffs;
-    size_t had = handoffs->later ? handoffs->later->size : 0;
-    struct blob *grown;
-
-    if (handoffs->drop_open == 0)
-        return false;
-    if (record.size > PLACE_RECORD_SIZE_MAX || had + record.size + 2 > HANDOFF_LATER_MAX)
-        return true; /* the digests tell that it is missing */
-    grown = blob_new(had + record.size + 2);
-    if (!grown)
-        return true;
-    if (had)
-        memcpy(grown->data, handoffs->later->data, had);
-    grown->data[had] = (uint8_t)(record.size >> 8);
-    grown->data[had + 1] = (uint8_t)record.size;
-    memcpy(grown->data + had + 2, record.data, record.size);
-    blob_drop(&handoffs->later);
-    handoffs->later = grown;
-    return true;
 }
 
 /* Those who leave the view stay known by their address: what is under way goes on. */

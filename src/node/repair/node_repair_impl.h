@@ -33,10 +33,6 @@ void node_sizes_kept(struct node *node, struct slice body);
 /* node_take.c */
 bool node_take_runs(struct node *node, uint64_t peer);
 
-/* node_sync.c */
-/* A page of them was read. */
-void node_leaf_loaded(struct node *node, struct node_read *read, const struct event *event);
-
 /* node_rounds.c */
 /* Begins rounds of anti-entropy whose time has come. */
 void node_sync_tick(struct node *node);

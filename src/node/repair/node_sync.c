@@ -11,34 +11,8 @@
 _Static_assert(GIVE_BYTES_MAX + GIVE_NAMES_MAX + 64u <= FRAME_BODY_MAX,
                "a full batch is a message");
 
-/* Reads the rows that are to be compared with those of a peer. */
-static void node_leaf_list(struct node *node, const struct sync_output *ask)
-{
-    uint8_t bounds[16];
-    struct store_range range = node_partition_rows(node, ask->partition, bounds);
-    struct node_read *read;
-    uint32_t rows;
-
-    (void)sync_fingerprint(node->sync, ask->partition, &rows);
-    /* Of a longer page, AE_FETCH reads the rows again. */
-    range.is_passing = ask->is_bulk || rows <= SYNC_FETCH_MAX;
-    range.rows_max = ask->is_bulk ? SYNC_FETCH_MAX : SCAN_ROWS_MAX;
-    range.bytes_max = LEAF_BYTES_MAX;
-    if (ask->after.size && ask->after.size <= STORE_KEY_SIZE_MAX)
-        range.from = node_key_after(node, ask->after);
-    read = node_read_start(node, node_leaf_loaded, &range);
-    if (!read) {
-        struct sync_page none = {.status = STATUS_OVERLOAD, .is_last = true};
-
-        sync_listed(node->sync, node->now, ask->token, &none);
-        return;
-    }
-    read->request = ask->token;
-    read->partition = ask->partition;
-    read->gc = sync_ballot(node->sync, ask->partition)->number;
-}
-
-void node_leaf_loaded(struct node *node, struct node_read *read, const struct event *event)
+/* A page of them was read. */
+static void node_leaf_loaded(struct node *node, struct node_read *read, const struct event *event)
 {
     enum status status = event->loaded.status;
     struct sync_row *rows = effects_alloc(node->fx, event->loaded.count * sizeof(*rows) + 1);
@@ -70,6 +44,33 @@ void node_leaf_loaded(struct node *node, struct node_read *read, const struct ev
     node_read_end(node, read);
     node_run_deferred(node); /* while the rows of the event can still be given */
     node->state.rounds->listed = NULL;
+}
+
+/* Reads the rows that are to be compared with those of a peer. */
+static void node_leaf_list(struct node *node, const struct sync_output *ask)
+{
+    uint8_t bounds[16];
+    struct store_range range = node_partition_rows(node, ask->partition, bounds);
+    struct node_read *read;
+    uint32_t rows;
+
+    (void)sync_fingerprint(node->sync, ask->partition, &rows);
+    /* Of a longer page, AE_FETCH reads the rows again. */
+    range.is_passing = ask->is_bulk || rows <= SYNC_FETCH_MAX;
+    range.rows_max = ask->is_bulk ? SYNC_FETCH_MAX : SCAN_ROWS_MAX;
+    range.bytes_max = LEAF_BYTES_MAX;
+    if (ask->after.size && ask->after.size <= STORE_KEY_SIZE_MAX)
+        range.from = node_key_after(node, ask->after);
+    read = node_read_start(node, node_leaf_loaded, &range);
+    if (!read) {
+        struct sync_page none = {.status = STATUS_OVERLOAD, .is_last = true};
+
+        sync_listed(node->sync, node->now, ask->token, &none);
+        return;
+    }
+    read->request = ask->token;
+    read->partition = ask->partition;
+    read->gc = sync_ballot(node->sync, ask->partition)->number;
 }
 
 /* --- batches */

@@ -263,8 +263,6 @@ void node_link_up(struct node *node, const struct event *event);
 void node_link_down(struct node *node, const struct event *event);
 /* Bytes came over a connection. */
 void node_link_bytes(struct node *node, const struct event *event);
-/* The time of a handshake is up, or that of an idle link. */
-void node_link_expired(struct node *node, struct node_link *link);
 
 /* --- node_op.c */
 

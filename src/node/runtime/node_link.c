@@ -21,6 +21,19 @@ struct node_link *node_link_find(struct node *node, link_id id)
     return map_get(&node->state.net->link_by_id, link_key(&id));
 }
 
+/* The time of a handshake is up, or that of an idle link. */
+static void node_link_expired(struct node *node, struct node_link *link)
+{
+    /* The sender closes an idle bulk link, so that no message is on its way at that moment. */
+    uint64_t idle = link->is_bulk && link->id & LINK_INBOUND ? 2 * LINK_IDLE_US : LINK_IDLE_US;
+
+    ensure(link->state != LINK_FREE);
+    if (link->state == LINK_READY && !link->is_retired && link->used + idle > node->now)
+        heap_set(&node->timers, &link->timer.in_timers, link->used + idle);
+    else
+        node_link_close(node, link, STATUS_DEADLINE);
+}
+
 static void link_timer(struct node *node, struct node_timer *timer)
 {
     node_link_expired(node, list_entry(timer, struct node_link, timer));
@@ -349,18 +362,6 @@ void node_link_bytes(struct node *node, const struct event *event)
             return;
         }
     }
-}
-
-void node_link_expired(struct node *node, struct node_link *link)
-{
-    /* The sender closes an idle bulk link, so that no message is on its way at that moment. */
-    uint64_t idle = link->is_bulk && link->id & LINK_INBOUND ? 2 * LINK_IDLE_US : LINK_IDLE_US;
-
-    ensure(link->state != LINK_FREE);
-    if (link->state == LINK_READY && !link->is_retired && link->used + idle > node->now)
-        heap_set(&node->timers, &link->timer.in_timers, link->used + idle);
-    else
-        node_link_close(node, link, STATUS_DEADLINE);
 }
 
 static bool net_open(struct node *node)

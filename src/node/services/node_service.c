@@ -430,6 +430,25 @@ static enum status service_route(struct node *node, const struct op *op,
     return STATUS_OK;
 }
 
+/* A change is durable, or not: answers who asked for it. */
+static void node_services_stored(struct node *node, struct node_task *task, enum status status)
+{
+    struct node_outcome outcome = {.status = status, .is_created = task->coord.is_created};
+    const struct op op = {.kind = OP_SERVICE}; /* what a result shows must outlive the task */
+    const struct catalog_instance *instance;
+    bool waits = status == STATUS_OK && !task->is_cancelled && task->op.wait_ms > 0 &&
+                 task->op.service.step == SERVICE_DRAIN && task->op.service.is_enabled &&
+                 service_named(node, &task->op, &instance) == STATUS_OK;
+
+    if (waits && !node_drain_begin(node, &task->op, task->ticket, instance)) {
+        outcome.status = STATUS_BUSY; /* it drains, and nobody can say yet that it has */
+        waits = false;
+    }
+    if (!task->is_cancelled && !waits)
+        (void)node_reply_client(node, &op, task->ticket, &outcome);
+    node_task_end(node, task);
+}
+
 /* Who is told of another state than before gets to see it, if its home says so soon. */
 static void service_beat(struct node *node, struct node_task *task,
                          const struct catalog_instance *instance)
@@ -550,24 +569,6 @@ void node_services_begin(struct node *node, struct node_task *task)
         node_services_stored(node, task, status);
     else if ((status = node_services_change(node, &told, task->id)) != STATUS_OK)
         node_services_stored(node, task, status);
-}
-
-void node_services_stored(struct node *node, struct node_task *task, enum status status)
-{
-    struct node_outcome outcome = {.status = status, .is_created = task->coord.is_created};
-    const struct op op = {.kind = OP_SERVICE}; /* what a result shows must outlive the task */
-    const struct catalog_instance *instance;
-    bool waits = status == STATUS_OK && !task->is_cancelled && task->op.wait_ms > 0 &&
-                 task->op.service.step == SERVICE_DRAIN && task->op.service.is_enabled &&
-                 service_named(node, &task->op, &instance) == STATUS_OK;
-
-    if (waits && !node_drain_begin(node, &task->op, task->ticket, instance)) {
-        outcome.status = STATUS_BUSY; /* it drains, and nobody can say yet that it has */
-        waits = false;
-    }
-    if (!task->is_cancelled && !waits)
-        (void)node_reply_client(node, &op, task->ticket, &outcome);
-    node_task_end(node, task);
 }
 
 enum status node_services_remove(struct node *node, const struct catalog_instance *instance)

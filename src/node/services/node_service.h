@@ -71,8 +71,6 @@ void node_services_compare_shared(struct node *node, uint64_t peer,
 void node_services_member(struct node *node, uint64_t id8);
 /* What a client asks. */
 void node_services_begin(struct node *node, struct node_task *task);
-/* A change is durable, or not: answers who asked for it. */
-void node_services_stored(struct node *node, struct node_task *task, enum status status);
 
 /* --- node_service_wait.c */
 
