@@ -139,9 +139,8 @@ static bool gc_next(struct node *node)
     uint32_t count = place_partition_count(node->place);
     uint32_t looks = count < GC_LOOKS_MAX ? count : GC_LOOKS_MAX;
 
-    if (gc->going) {
+    if (gc->going)
         return gc_start(node, gc->going - 1);
-    }
     gc->cursor %= count;
     for (uint32_t i = 0, tried = 0; i < looks && tried < GC_TRIES_MAX; i++) {
         uint32_t partition = gc->cursor;

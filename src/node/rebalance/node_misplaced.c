@@ -345,13 +345,6 @@ static bool misplaced_delays_gc(struct node *node, enum gc_step step, uint32_t p
     return step == GC_STEP_ANY_ROUND && !node_classes_are_settled(node);
 }
 
-static void misplaced_space_changed(struct node *node, const struct space_record *record,
-                                    bool is_received)
-{
-    (void)record, (void)is_received;
-    node_classes_changed(node);
-}
-
 const struct node_subsystem node_misplaced_subsystem = {.state_size = sizeof(struct node_misplaced),
                                                         .booted = node_misplaced_wake,
                                                         .close = misplaced_free,
@@ -359,4 +352,4 @@ const struct node_subsystem node_misplaced_subsystem = {.state_size = sizeof(str
                                                         .row_stored = misplaced_row_stored,
                                                         .delays_gc = misplaced_delays_gc,
                                                         .carries_row = node_misplaced_carry,
-                                                        .space_changed = misplaced_space_changed};
+                                                        .space_changed = node_classes_changed};

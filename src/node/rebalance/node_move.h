@@ -169,7 +169,7 @@ uint64_t node_space_move_awaits(struct node *node);
 
 /* The settings of namespaces changed, or were read: brings all that depends on classes up to
  * date. Written to disk at once, like a placement record: rows are counted under it. */
-void node_classes_changed(struct node *node);
+void node_classes_changed(struct node *node, const struct space_record *record, bool is_received);
 /* Tells whether no peer holds a misplaced row any more, which could bring back what is collected;
  * else asks those that have not said so. */
 bool node_classes_are_settled(struct node *node);

@@ -13,11 +13,12 @@
  * The version stands for all changes of replicas ever heard of, so it never comes back. */
 #include "node_move_impl.h"
 
-void node_classes_changed(struct node *node)
+void node_classes_changed(struct node *node, const struct space_record *record, bool is_received)
 {
     uint64_t version;
     uint8_t used = place_spaces_classes(node->spaces, node->place, &version);
 
+    (void)record, (void)is_received;
     if (version == node->classes)
         return;
     node->classes = version;

@@ -155,11 +155,6 @@ uint64_t node_cell_contact(struct node *node, unsigned bucket);
 /* Replaces that contact, because it has not answered. */
 void node_cell_contact_failed(struct node *node, unsigned bucket);
 
-/* --- node_owners.c */
-/* Returns whether these peers are a quorum of every partition of a replica class. */
-bool node_list_covers(struct node *node, unsigned class, enum consistency consistency,
-                      const uint64_t *peers, unsigned count);
-
 /* --- node_effects.c */
 
 /* effects_keep returns bytes that live until reset: those given, when they lie in the arena, in a
@@ -312,6 +307,9 @@ uint64_t node_expiry(const struct node *node, const struct op *op);
 
 /* --- node_owners.c */
 
+/* Returns whether these peers are a quorum of every partition of a replica class. */
+bool node_list_covers(struct node *node, unsigned class, enum consistency consistency,
+                      const uint64_t *peers, unsigned count);
 /* Return whether this peer is an owner of a partition, or an owner in its base set. */
 bool node_is_owner(struct node *node, uint32_t partition);
 bool node_is_base_owner(struct node *node, uint32_t partition);

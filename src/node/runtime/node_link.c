@@ -22,8 +22,9 @@ struct node_link *node_link_find(struct node *node, link_id id)
 }
 
 /* The time of a handshake is up, or that of an idle link. */
-static void node_link_expired(struct node *node, struct node_link *link)
+static void link_timer(struct node *node, struct node_timer *timer)
 {
+    struct node_link *link = list_entry(timer, struct node_link, timer);
     /* The sender closes an idle bulk link, so that no message is on its way at that moment. */
     uint64_t idle = link->is_bulk && link->id & LINK_INBOUND ? 2 * LINK_IDLE_US : LINK_IDLE_US;
 
@@ -32,11 +33,6 @@ static void node_link_expired(struct node *node, struct node_link *link)
         heap_set(&node->timers, &link->timer.in_timers, link->used + idle);
     else
         node_link_close(node, link, STATUS_DEADLINE);
-}
-
-static void link_timer(struct node *node, struct node_timer *timer)
-{
-    node_link_expired(node, list_entry(timer, struct node_link, timer));
 }
 
 struct node_link *node_link_new(struct node *node, link_id id, enum node_link_state state)
