@@ -146,7 +146,7 @@ static void page_heads_heard(struct node *node, struct node_task *child,
         page_run(node, task);
 }
 
-static void page_read_heads(struct node *node, struct node_task *task)
+void node_past_page_begin(struct node *node, struct node_task *task)
 {
     struct op op = task->op;
     struct past *past = task->past;
@@ -312,7 +312,7 @@ static void page_reply(struct node *node, struct node_task *task)
     if (page.item_count == 0 && page.is_truncated) {
         past->after.size = 0;
         if (buffer_append(&past->after, last.key.data, last.key.size))
-            page_read_heads(node, task);
+            node_past_page_begin(node, task);
         else
             node_task_fail(node, task, STATUS_MEMORY);
         return;
@@ -340,9 +340,4 @@ static void page_run(struct node *node, struct node_task *task)
     past->is_running = false;
     if (past->open == 0 && !node_past_fails(node, task))
         page_reply(node, task);
-}
-
-void node_past_page_begin(struct node *node, struct node_task *task)
-{
-    page_read_heads(node, task);
 }

@@ -79,11 +79,6 @@ struct sql_space node_sql_space(struct node *node, struct slice ns)
 
 /* --- peers */
 
-bool node_sql_can_ask(struct node *node, uint64_t id8)
-{
-    return id8 == node->self || node_peer_is_reachable(node, id8);
-}
-
 bool node_sql_send(struct node *node, uint64_t peer, const struct frame *frame,
                    const struct message *message)
 {

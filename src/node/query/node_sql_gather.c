@@ -151,7 +151,7 @@ static bool gathering_may_map(const struct sql_gathering *gathering, uint64_t pe
     return i == gathering->avoided_count || !gathering->has_refused[i];
 }
 
-/* Remembers node_sql_can_ask for some peers during one round. */
+/* Remembers node_peer_is_up for some peers during one round. */
 struct usable {
     uint64_t peer;
     bool can_ask;
@@ -171,7 +171,7 @@ static unsigned owners_sort(struct node *node, const struct place_owners *owners
         unsigned at = count;
 
         if (known->peer != peer)
-            *known = (struct usable){peer, node_sql_can_ask(node, peer)};
+            *known = (struct usable){peer, node_peer_is_up(node, peer)};
         if (!known->can_ask)
             continue;
         for (count++; at > 0 && owners->peers[order[at - 1]].id8 > peer; at--)
@@ -353,7 +353,7 @@ static void gathering_begin_lookup(struct node *node, struct sql_run *run, struc
         uint64_t peer = id_prefix(&record->id);
 
         if (record->state != PLACE_OUT && record->state != PLACE_GONE &&
-            node_sql_can_ask(node, peer))
+            node_peer_is_up(node, peer))
             gathering_ask(gathering, peer)->peer = peer;
     }
     gathering_send(node, run, term);
@@ -441,7 +441,7 @@ static void gathering_expire(struct node *node, struct sql_run *run)
     gathering->patience <<= is_late;
     for (uint32_t i = 0; i <= gathering->ask_mask; i++)
         if (gathering->asks[i].is_open &&
-            (is_late || !node_sql_can_ask(node, gathering->asks[i].peer)))
+            (is_late || !node_peer_is_up(node, gathering->asks[i].peer)))
             node_gathering_answered(node, run, gathering->asks[i].peer,
                                     &(struct message_sql_mapped){.status = STATUS_DEADLINE});
 }

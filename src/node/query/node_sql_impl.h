@@ -171,8 +171,6 @@ void node_sql_work(struct node *node, struct sql_job *job);
 /* Sends a request, or with FRAME_REPLY a reply, to a peer that may be this one. */
 bool node_sql_send(struct node *node, uint64_t peer, const struct frame *frame,
                    const struct message *message);
-/* Returns whether a peer is reachable, and recent enough to serve maps. */
-bool node_sql_can_ask(struct node *node, uint64_t id8);
 struct sql_space node_sql_space(struct node *node, struct slice ns);
 
 /* --- node_sql_run.c */
