@@ -122,15 +122,17 @@ static enum proxy_decision admit_options(struct proxy *proxy, const struct proxy
     struct proxy_admission *admission = check->admission;
     struct proxy_options *options = check->options;
     struct proxy_head *head = check->ask->head;
+    const struct proxy_search addresses = {true, admit_visit_address, check};
+    const struct proxy_search logins = {true, admit_visit_login, check};
 
-    if (is_restricted && !proxy_restricted_visit(proxy, head, admit_visit_address, check))
+    if (is_restricted && !proxy_routes_visit(proxy, head, &addresses))
         return proxy_respond(admission, 403, "access from this address is not allowed");
     if (route->route.redirects_to_https &&
         proxy_https_respond(proxy, &route->route, check->ask, admission))
         return PROXY_RESPOND;
     if (!is_counted && admit_rate(proxy, check->ask, admission) == PROXY_RESPOND)
         return PROXY_RESPOND;
-    if (is_restricted && !proxy_restricted_visit(proxy, head, admit_visit_login, check)) {
+    if (is_restricted && !proxy_routes_visit(proxy, head, &logins)) {
         (void)proxy_respond(admission, 401, "authentication is required");
         admission->lines = slice_text(CHALLENGE);
         return check->login == LOGIN_UNVERIFIED ? PROXY_VERIFY : PROXY_RESPOND;

@@ -6,8 +6,6 @@
  *
  * A line is looked at when all of it is there. Extensions of chunks end here (RFC 9112 section
  * 7.1.1), and so do trailers that would say how long a message is or whom it is for. */
-#include <strings.h>
-
 #include "field.h"
 #include "proxy_private.h"
 
@@ -30,24 +28,20 @@ static void piece_keep(struct piece *piece, size_t from, size_t size)
 
 struct proxy_body proxy_body_of_request(const struct proxy_head *head)
 {
-    struct proxy_body body = {.framing = head->is_chunked ? PROXY_CHUNKED : PROXY_SIZED,
-                              .left = head->length};
-
-    body.is_done = !head->is_chunked && head->length == 0;
-    return body;
+    return (struct proxy_body){.framing = head->is_chunked ? PROXY_CHUNKED : PROXY_SIZED,
+                               .left = head->length,
+                               .is_done = !head->is_chunked && head->length == 0};
 }
 
 struct proxy_body proxy_body_of_answer(const struct proxy_head *head, bool is_head)
 {
-    struct proxy_body body = proxy_body_of_request(head);
-
     if (head->status == 101)
         return (struct proxy_body){.framing = PROXY_ENDLESS};
     if (is_head || head->status < 200 || head->status == 204 || head->status == 304)
         return (struct proxy_body){.is_done = true};
     if (!head->is_chunked && !head->has_length)
         return (struct proxy_body){.framing = PROXY_ENDLESS};
-    return body;
+    return proxy_body_of_request(head);
 }
 
 /* The size of a line with its end; 0: it is not complete. */
@@ -84,23 +78,14 @@ static bool chunk_line(struct proxy_body *body, struct piece *piece, size_t size
     return true;
 }
 
-static bool trailer_passes(const uint8_t *line, size_t size)
-{
-    static const char *const kept_back[] = {
-        "content-length:", "transfer-encoding:", "host:",    "connection:", "authorization:",
-        "cookie:",         "set-cookie:",        "trailer:", "te:"};
-
-    for (unsigned i = 0; i < sizeof(kept_back) / sizeof(kept_back[0]); i++)
-        if (size >= strlen(kept_back[i]) &&
-            strncasecmp((const char *)line, kept_back[i], strlen(kept_back[i])) == 0)
-            return false;
-    return true;
-}
-
 /* A field, or the empty line that ends the message. body->left counts the bytes of the fields. */
 static bool chunk_trailer(struct proxy_body *body, struct piece *piece, size_t size)
 {
-    const uint8_t *line = piece->bytes + piece->at, *colon = memchr(line, ':', size);
+    static const char *const kept_back[] = {
+        "content-length", "transfer-encoding", "host",    "connection", "authorization",
+        "cookie",         "set-cookie",        "trailer", "te",         NULL};
+    const uint8_t *line = piece->bytes + piece->at;
+    struct slice value = slice_of(line, size), name = text_split(&value, ':');
 
     if (size < 2 || line[size - 2] != '\r')
         return false;
@@ -109,13 +94,14 @@ static bool chunk_trailer(struct proxy_body *body, struct piece *piece, size_t s
     body->is_too_large = body->left > PROXY_HEAD_MAX;
     if (body->is_too_large)
         return false;
-    if (!body->is_done && (!colon || !field_is_token(slice_of(line, (size_t)(colon - line))) ||
-                           !field_is_value(slice_of(line, size - 2))))
+    if (!body->is_done &&
+        (!value.data || !field_is_token(name) || !field_is_value(slice_of(line, size - 2))))
         return false;
-    if (body->trailers && !body->is_done && trailer_passes(line, size) &&
-        !proxy_describes_bytes(slice_of(line, (size_t)(colon - line))))
+    if (proxy_is_among(name, kept_back))
+        return true;
+    if (body->trailers && !body->is_done && !proxy_describes_bytes(name))
         return buffer_append(body->trailers, line, size);
-    if (!body->is_plain && trailer_passes(line, size))
+    if (!body->is_plain)
         piece_keep(piece, piece->at, size);
     return true;
 }

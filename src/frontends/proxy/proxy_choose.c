@@ -255,7 +255,7 @@ static struct proxy_target *bound_target(const struct proxy_service *service,
     for (uint32_t i = 0; ask->pinned && i < service->count; i++)
         if (service->targets[i] == ask->pinned && is_candidate(&choice, ask->pinned))
             return service->targets[i];
-    if (!route->is_sticky || !proxy_field_find(ask->head, slice_text("cookie")).data)
+    if (!route->is_sticky || !proxy_value(ask->head, "cookie").data)
         return NULL;
     for (uint32_t i = 0; i < service->count; i++)
         if (is_candidate(&choice, service->targets[i]) &&

@@ -33,7 +33,7 @@ static int coding_weight(struct slice parameter)
     for (size_t i = 0; i < parameter.size; i++) {
         if (i == 1 && parameter.data[i] == '.')
             continue;
-        if (parameter.data[i] < '0' || parameter.data[i] > '9')
+        if (!text_is_digit(parameter.data[i]))
             return 0;
         weight += (parameter.data[i] - '0') * unit;
         unit /= 10;
@@ -74,29 +74,23 @@ enum proxy_coding proxy_coding_accepted(const struct proxy_head *request)
 static bool coding_is_text(struct slice value)
 {
     static const char *const subtypes[] = {"json",     "xml",  "javascript", "x-javascript", "wasm",
-                                           "x-ndjson", "yaml", "ttf",        "otf"};
+                                           "x-ndjson", "yaml", "ttf",        "otf",          NULL};
     struct slice subtype = coding_split(&value, ';'), type = coding_split(&subtype, '/');
     struct slice base = coding_split(&subtype, '+'); /* leaves "xml" of "svg+xml" */
 
     if (text_is_word(type, "text"))
         return !text_is_word(base, "event-stream");
-    if (base.size >= 4 && text_is_word(slice_of(base.data, 4), "grpc"))
-        return false;
-    for (size_t i = 0; i < sizeof(subtypes) / sizeof(subtypes[0]); i++)
-        if (text_is_word(subtype.size > 0 ? subtype : base, subtypes[i]))
-            return true;
-    return false;
+    return !proxy_begins_with(base, "grpc") &&
+           proxy_is_among(subtype.size > 0 ? subtype : base, subtypes);
 }
 
 bool proxy_describes_bytes(struct slice name)
 {
-    static const char *const names[] = {"content-encoding", "content-range", "content-md5",
-                                        "content-digest",   "repr-digest",   "digest"};
+    static const char *const names[] = {
+        "content-encoding", "content-range", "content-md5", "content-digest",
+        "repr-digest",      "digest",        NULL};
 
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-        if (text_is_word(name, names[i]))
-            return true;
-    return false;
+    return proxy_is_among(name, names);
 }
 
 bool proxy_is_compressible(const struct proxy_head *response)

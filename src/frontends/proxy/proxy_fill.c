@@ -1,7 +1,5 @@
 /* proxy_fill.c: what an instance answers to a request at the cache: it is taken in, or says that a
  * copy still holds (RFC 9111 section 4.3), or fails, and then the copy may be better than that. */
-#include <stdio.h>
-
 #include "date.h"
 #include "proxy_private.h"
 
@@ -88,13 +86,10 @@ static void copy_freshen(struct proxy_visit *visit, const struct proxy_head *new
         return;
     }
     for (unsigned i = 0; i < news->count; i++) {
-        char name[64];
         struct slice said = news->fields[i].name;
 
-        if (said.size >= sizeof(name) || !is_updated(&news->fields[i]))
-            continue;
-        (void)snprintf(name, sizeof(name), "%.*s", (int)said.size, (const char *)said.data);
-        if (proxy_value(news, name).data == news->fields[i].value.data)
+        if (said.size < 64 && is_updated(&news->fields[i]) &&
+            proxy_field_find(news, said).data == news->fields[i].value.data)
             proxy_field_drop(&head, said); /* the first of its name: the old ones go */
     }
     for (unsigned i = 0; i < news->count && head.count < PROXY_FIELDS_MAX; i++)

@@ -6,9 +6,8 @@
 #include "field.h"
 #include "proxy_private.h"
 
-#define LENGTH_MAX                                                                                 \
-    (UINT64_C(1) << 53) /* bytes: the largest integer that every reader agrees on                  \
-                         */
+/* Bytes: the largest integer that every reader agrees on. */
+#define LENGTH_MAX (UINT64_C(1) << 53)
 
 static uint8_t name_fold(uint8_t byte)
 {
@@ -99,12 +98,9 @@ static enum status field_length(struct proxy_head *head, struct slice value)
     if (head->has_length)
         return head_refuse(head, 400, "duplicate Content-Length header");
     head->has_length = true;
-    for (size_t i = 0; i < value.size; i++) {
-        if (value.data[i] < '0' || value.data[i] > '9' || head->length > LENGTH_MAX / 10)
-            return head_refuse(head, 400, "invalid Content-Length header");
-        head->length = head->length * 10 + (uint64_t)(value.data[i] - '0');
-    }
-    return value.size > 0 ? STATUS_OK : head_refuse(head, 400, "invalid Content-Length header");
+    if (!text_decimal(value, &head->length) || head->length / 10 > LENGTH_MAX / 10)
+        return head_refuse(head, 400, "invalid Content-Length header");
+    return STATUS_OK;
 }
 
 static enum status field_connection(struct proxy_head *head, struct slice list)
@@ -221,8 +217,8 @@ static void head_begin(struct proxy_head *head, struct slice bytes)
 /* "HTTP/1.1" or "HTTP/1.0"; a later minor version speaks 1.1 as well. */
 static bool version_read(struct proxy_head *head, struct slice text)
 {
-    if (text.size != 8 || !slice_has_prefix(text, slice_text("HTTP/1.")) || text.data[7] < '0' ||
-        text.data[7] > '9')
+    if (text.size != 8 || !slice_has_prefix(text, slice_text("HTTP/1.")) ||
+        !text_is_digit(text.data[7]))
         return false;
     head->is_http10 = text.data[7] == '0';
     head->is_closing = head->is_http10;
@@ -244,34 +240,24 @@ static struct slice host_of(struct slice authority)
     return slice_of(authority.data, size);
 }
 
-/* Returns the size of "http://" or "https://", in any case, at the start of a target, or 0. */
-static size_t target_scheme_size(struct slice target)
-{
-    if (target.size >= 7 && text_is_word(slice_of(target.data, 7), "http://"))
-        return 7;
-    return target.size >= 8 && text_is_word(slice_of(target.data, 8), "https://") ? 8 : 0;
-}
-
 /* "http://shop.example/path" says the host itself, and Host nothing (RFC 9112 section 3.2.2). */
 static enum status target_read(struct proxy_head *head)
 {
     struct slice target = head->target;
-    size_t scheme = target_scheme_size(target);
-    const uint8_t *slash;
+    size_t scheme = proxy_begins_with(target, "http://")    ? 7
+                    : proxy_begins_with(target, "https://") ? 8
+                                                            : 0;
 
     if (!head->authority.data && !head->is_http10)
         return head_refuse(head, 400, "missing Host header");
     if (scheme > 0) {
         target = slice_of(target.data + scheme, target.size - scheme);
-        slash = memchr(target.data, '/', target.size);
-        head->authority =
-            slice_of(target.data, slash ? (size_t)(slash - target.data) : target.size);
-        head->target =
-            slash ? slice_of(slash, target.size - head->authority.size) : slice_text("/");
+        head->authority = text_split(&target, '/');
+        head->target = target.data ? slice_of(target.data - 1, target.size + 1) : slice_text("/");
         if (host_of(head->authority).size == 0)
             return head_refuse(head, 400, "the request target has no host");
-    } else if (target.data[0] != '/' && !(slice_equal(target, slice_text("*")) &&
-                                          slice_equal(head->method, slice_text("OPTIONS")))) {
+    } else if (target.data[0] != '/' &&
+               !(slice_equal(target, slice_text("*")) && proxy_is_method(head, "OPTIONS"))) {
         return head_refuse(head, 400, "the request target is not a path");
     }
     for (size_t i = 0; i < head->authority.size; i++)
@@ -294,11 +280,9 @@ static enum status request_line(struct proxy_head *head, struct slice line)
     head->target = slice_of(first + 1, (size_t)(last - first) - 1);
     if (!field_is_token(head->method) || head->target.size == 0)
         return head_refuse(head, 400, "invalid HTTP/1.1 request line");
-    for (size_t i = 0; i < head->target.size; i++)
-        if (head->target.data[i] <= ' ' || head->target.data[i] >= 0x7f ||
-            head->target.data[i] == '#')
-            return head_refuse(head, 400,
-                               "the request target contains a byte that must be percent-encoded");
+    if (!text_is_visible(head->target) || memchr(head->target.data, '#', head->target.size))
+        return head_refuse(head, 400,
+                           "the request target contains a byte that must be percent-encoded");
     if (!version_read(head, slice_of(last + 1, line.size - (size_t)(last - line.data) - 1)))
         return head_refuse(head, 505, "unsupported HTTP version");
     if (text_is_word(head->method, "CONNECT"))
@@ -328,19 +312,17 @@ enum status proxy_answer_read(struct proxy_head *head, struct slice bytes)
 {
     struct slice line;
     enum status status;
+    uint64_t code;
 
     head_begin(head, bytes);
     status = line_next(head, bytes, &line);
     if (status != STATUS_OK)
         return status;
     if (line.size < 12 || line.data[8] != ' ' || !version_read(head, slice_of(line.data, 8)) ||
-        (line.size > 12 && line.data[12] != ' ') || !field_is_value(line))
+        (line.size > 12 && line.data[12] != ' ') || !field_is_value(line) ||
+        !text_decimal(slice_of(line.data + 9, 3), &code))
         return head_refuse(head, 502, "not an HTTP/1.1 response");
-    for (unsigned i = 9; i < 12; i++) {
-        if (line.data[i] < '0' || line.data[i] > '9')
-            return head_refuse(head, 502, "not an HTTP/1.1 response");
-        head->status = head->status * 10 + line.data[i] - '0';
-    }
+    head->status = (unsigned)code;
     if (head->status < 100)
         return head_refuse(head, 502, "the status code is below 100");
     if (line.size > 13)
@@ -381,8 +363,7 @@ bool proxy_authenticates_connection(const struct proxy_head *head)
             !proxy_is_same_name(field->name, slice_text("proxy-authorization")))
             continue;
         for (unsigned k = 0; k < sizeof(schemes) / sizeof(schemes[0]); k++)
-            if (field->value.size >= strlen(schemes[k]) &&
-                text_is_word(slice_of(field->value.data, strlen(schemes[k])), schemes[k]))
+            if (proxy_begins_with(field->value, schemes[k]))
                 return true;
     }
     return false;
@@ -390,14 +371,11 @@ bool proxy_authenticates_connection(const struct proxy_head *head)
 
 bool proxy_is_safe(const struct proxy_head *head)
 {
-    return slice_equal(head->method, slice_text("GET")) ||
-           slice_equal(head->method, slice_text("HEAD")) ||
-           slice_equal(head->method, slice_text("OPTIONS"));
+    return proxy_is_read(head) || proxy_is_method(head, "OPTIONS");
 }
 
 bool proxy_is_idempotent(const struct proxy_head *head)
 {
-    return proxy_is_safe(head) || slice_equal(head->method, slice_text("PUT")) ||
-           slice_equal(head->method, slice_text("DELETE")) ||
-           slice_equal(head->method, slice_text("TRACE"));
+    return proxy_is_safe(head) || proxy_is_method(head, "PUT") || proxy_is_method(head, "DELETE") ||
+           proxy_is_method(head, "TRACE");
 }

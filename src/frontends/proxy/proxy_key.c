@@ -1,8 +1,6 @@
 /* proxy_key.c: what tells requests apart at the cache: the URL, as the instance sees it, and the
  * fields that an answer depends on. Texts are compared, not hashes: who finds two of one hash could
  * put a page of his own in the place of another. */
-#include <strings.h>
-
 #include "field.h"
 #include "hash.h"
 #include "proxy_private.h"
@@ -36,6 +34,23 @@ void proxy_put_field(struct writer *out, const char *name, struct slice value)
 bool proxy_is_method(const struct proxy_head *head, const char *method)
 {
     return slice_equal(head->method, slice_text(method));
+}
+
+bool proxy_is_read(const struct proxy_head *head)
+{
+    return proxy_is_method(head, "GET") || proxy_is_method(head, "HEAD");
+}
+
+bool proxy_is_among(struct slice text, const char *const *words)
+{
+    while (*words && !text_is_word(text, *words))
+        words++;
+    return *words != NULL;
+}
+
+bool proxy_begins_with(struct slice text, const char *word)
+{
+    return text.size >= strlen(word) && text_is_word(slice_of(text.data, strlen(word)), word);
 }
 
 struct slice proxy_value(const struct proxy_head *head, const char *name)
@@ -76,8 +91,7 @@ void proxy_key_write(const struct proxy_ask *ask, struct writer *key)
     start = key->size;
     write_slice(key, ask->head->authority);
     for (size_t i = start; i < key->size; i++)
-        if (key->data[i] >= 'A' && key->data[i] <= 'Z')
-            key->data[i] |= 0x20;
+        key->data[i] = text_lower(key->data[i]);
     write_u8(key, 0);
     write_slice(key, ask->head->target);
     for (unsigned i = 0; ask->is_trusted && i < sizeof(said) / sizeof(said[0]); i++) {
@@ -109,8 +123,7 @@ uint64_t proxy_url_hash(const struct proxy_head *head, uint64_t seed)
         write_u8(&url, byte == '+' ? ' ' : (uint8_t)byte);
     }
     for (size_t i = 0; i < url.size; i++)
-        if (buffer[i] >= 'A' && buffer[i] <= 'Z')
-            buffer[i] |= 0x20;
+        buffer[i] = text_lower(buffer[i]);
     return hash_xxh64(seed, buffer, url.size);
 }
 
@@ -121,16 +134,14 @@ uint64_t proxy_url_hash(const struct proxy_head *head, uint64_t seed)
 void proxy_way_write(const struct proxy_head *request, struct slice names, struct writer *out)
 {
     while (names.size > 0) {
-        const uint8_t *end = memchr(names.data, '\n', names.size);
-        struct slice name = slice_of(names.data, (size_t)(end - names.data));
+        struct slice name = text_split(&names, '\n');
 
         for (unsigned i = 0; i < request->count; i++) {
             const struct proxy_field *field = &request->fields[i];
 
             if (!proxy_is_same_name(field->name, name) || proxy_is_hop_by_hop(request, field->name))
                 continue;
-            if (strncasecmp((const char *)field->name.data, (const char *)name.data, name.size) !=
-                0) {
+            if (service_name_compare(field->name, name) != 0) {
                 write_u8(out, '\r');
                 write_slice(out, field->name);
             }
@@ -138,7 +149,6 @@ void proxy_way_write(const struct proxy_head *request, struct slice names, struc
             write_slice(out, field->value);
         }
         write_u8(out, '\n');
-        names = slice_of(end + 1, names.size - name.size - 1);
     }
 }
 
@@ -148,9 +158,7 @@ void proxy_vary_write(const struct proxy_head *answer, struct writer *out)
     for (unsigned i = 0; i < answer->count; i++) {
         struct slice list = answer->fields[i].value;
 
-        if (!text_is_word(answer->fields[i].name, "vary"))
-            continue;
-        while (list.size > 0) {
+        while (list.size > 0 && text_is_word(answer->fields[i].name, "vary")) {
             struct slice name = text_trim(text_split(&list, ','));
 
             write_slice(out, name);

@@ -84,17 +84,16 @@ void proxy_log_begin(const struct proxy_ask *ask, bool is_http2, uint64_t wall_m
 
 void proxy_log_end(struct slice begun, const struct proxy_logged *logged, struct writer *out)
 {
-    const uint8_t *mark = memchr(begun.data, '\n', begun.size);
-    size_t before = (size_t)(mark - begun.data);
+    struct slice before = text_split(&begun, '\n');
     char seconds[32];
 
-    write_slice(out, slice_of(begun.data, before));
+    write_slice(out, before);
     write_u8(out, ' ');
     proxy_put_number(out, logged->status);
     write_u8(out, ' ');
     proxy_put_number(out, logged->bytes);
     write_u8(out, ' ');
-    write_slice(out, slice_of(mark + 1, begun.size - before - 1));
+    write_slice(out, begun);
     write_u8(out, ' ');
     log_quote(out, logged->instance);
     (void)snprintf(seconds, sizeof(seconds), " %llu.%03u\n",

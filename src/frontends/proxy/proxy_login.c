@@ -73,16 +73,15 @@ enum proxy_login_state proxy_login_check(const struct proxy *proxy, struct slice
                                          const struct proxy_head *head, struct proxy_login *login)
 {
     uint8_t buffer[CREDENTIALS_MAX];
-    struct slice credentials = credentials_read(head, buffer), hash = SLICE_NONE, user;
-    const uint8_t *colon = credentials.size > 0 ? memchr(buffer, ':', credentials.size) : NULL;
+    struct slice credentials = credentials_read(head, buffer), hash = SLICE_NONE;
+    struct slice password = credentials, user = text_split(&password, ':');
     bool is_known;
 
-    if (!colon)
+    if (!password.data)
         return LOGIN_REFUSED;
-    user = slice_of(buffer, (size_t)(colon - buffer));
     is_known = user_find(users, user, &hash);
     login->hash_size = hash.size;
-    login->password_size = credentials.size - user.size - 1;
+    login->password_size = password.size;
     if (hash.size == 0 || hash.size > ROUTE_HASH_MAX || login->password_size > ROUTE_PASSWORD_MAX)
         return LOGIN_REFUSED;
     login_key(proxy, hash, credentials, login->key);
@@ -91,6 +90,6 @@ enum proxy_login_state proxy_login_check(const struct proxy *proxy, struct slice
     if (logins_have(&proxy->incorrect, login->key))
         return LOGIN_REFUSED;
     memcpy(login->hash, hash.data, hash.size);
-    memcpy(login->password, colon + 1, login->password_size);
+    memcpy(login->password, password.data, login->password_size);
     return LOGIN_UNVERIFIED;
 }

@@ -116,13 +116,6 @@ static bool segments_match(struct slice prefix, struct slice path, bool may_skip
     return prefix.size == 0 || (prefix.size == 1 && (may_skip || path.size > 0));
 }
 
-/* Which other routes to visit. */
-struct alias_search {
-    bool is_for_restrictions; /* restricted routes; otherwise those with a rate limit */
-    bool (*visit)(const struct proxy_route *route, void *context);
-    void *context;
-};
-
 bool proxy_has_parent_segment(struct slice target)
 {
     SCRATCH uint8_t buffer[PROXY_HEAD_MAX];
@@ -159,7 +152,7 @@ static const struct proxy_route *route_find_strictly(const struct proxy *proxy, 
     return NULL;
 }
 
-static struct alias_path alias_path_of(const struct proxy *proxy, const struct alias_search *search,
+static struct alias_path alias_path_of(const struct proxy *proxy, const struct proxy_search *search,
                                        struct slice host, struct slice target,
                                        uint8_t buffers[2][PROXY_HEAD_MAX])
 {
@@ -186,7 +179,7 @@ static struct alias_path alias_path_of(const struct proxy *proxy, const struct a
 /* Only the route of the strictest reading hides less specific ones. A more specific route may apply
  * in another reading, or because Express and ASP.NET ignore case. In an ambiguous path any segment
  * may be the one that ".." removes, so every route that could be left over may apply. */
-static bool alias_matches(const struct alias_search *search, const struct alias_path *alias,
+static bool alias_matches(const struct proxy_search *search, const struct alias_path *alias,
                           const struct proxy_route *other)
 {
     struct slice prefix = blob_slice(other->path);
@@ -211,8 +204,8 @@ static bool head_overrides_path(const struct proxy_head *head)
 
 /* If the request's route strips its prefix, the instance receives a path that another route may
  * cover. Routes that lead to the instance's root do not count: the stripping route opens that. */
-static bool aliases_visit(const struct proxy *proxy, struct proxy_head *head,
-                          const struct alias_search *search)
+bool proxy_routes_visit(const struct proxy *proxy, struct proxy_head *head,
+                        const struct proxy_search *search)
 {
     const struct proxy_route *own = proxy_route_of(proxy, head);
     struct slice host = proxy_host_trim(head->host), target = head->target;
@@ -241,18 +234,4 @@ static bool aliases_visit(const struct proxy *proxy, struct proxy_head *head,
             return false;
     }
     return search->visit(own, search->context);
-}
-
-bool proxy_routes_visit(const struct proxy *proxy, struct proxy_head *head,
-                        bool (*visit)(const struct proxy_route *route, void *context),
-                        void *context)
-{
-    return aliases_visit(proxy, head, &(struct alias_search){false, visit, context});
-}
-
-bool proxy_restricted_visit(const struct proxy *proxy, struct proxy_head *head,
-                            bool (*visit)(const struct proxy_route *route, void *context),
-                            void *context)
-{
-    return aliases_visit(proxy, head, &(struct alias_search){true, visit, context});
 }

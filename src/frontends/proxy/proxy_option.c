@@ -85,14 +85,6 @@ bool proxy_route_prepare(struct proxy_route *route)
     return networks_prepare(route) && headers_prepare(route) && proxy_redirect_prepare(route);
 }
 
-void proxy_route_release(struct proxy_route *route)
-{
-    blob_drop(&route->request_headers);
-    blob_drop(&route->response_headers);
-    blob_drop(&route->destination);
-    free(route->networks);
-}
-
 /* --- requests */
 
 void proxy_options_open(struct proxy_options *options, const struct proxy_route *route,

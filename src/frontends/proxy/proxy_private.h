@@ -128,6 +128,12 @@ void proxy_put_number(struct writer *out, uint64_t number);
 /* "Name: value" with its end; the name has its colon and space. */
 void proxy_put_field(struct writer *out, const char *name, struct slice value);
 bool proxy_is_method(const struct proxy_head *head, const char *method);
+/* Whether the method is GET or HEAD. */
+bool proxy_is_read(const struct proxy_head *head);
+/* Whether a text is one of `words`, which end with NULL, or begins with `word`. Both ignore case.
+ */
+bool proxy_is_among(struct slice text, const char *const *words);
+bool proxy_begins_with(struct slice text, const char *word);
 /* The query of a request with its "?"; empty: there is none. */
 struct slice proxy_query(const struct proxy_head *head);
 /* The first field of a name. */
@@ -264,18 +270,17 @@ struct slice proxy_path_lenient(struct slice target, uint8_t buffer[PROXY_HEAD_M
 bool proxy_path_matches(struct slice prefix, struct slice path);
 /* The route of a request, which the head remembers; NULL: there is none. */
 const struct proxy_route *proxy_route_of(const struct proxy *proxy, struct proxy_head *head);
-/* Calls `visit` for the route of a request, and for every other rate-limited route to the same
- * service whose path an instance might read the request as. Returns false as soon as `visit` does.
- */
+/* Which other routes to visit. For restricted routes, every ".." makes a path ambiguous, because an
+ * instance that does not remove dot segments would serve "/admin/../x" from "/admin". */
+struct proxy_search {
+    bool is_for_restrictions; /* restricted routes; otherwise those with a rate limit */
+    bool (*visit)(const struct proxy_route *route, void *context);
+    void *context;
+};
+/* Calls `visit` for the route of a request, and for every other such route to the same service
+ * whose path an instance might read the request as. Returns false as soon as `visit` does. */
 bool proxy_routes_visit(const struct proxy *proxy, struct proxy_head *head,
-                        bool (*visit)(const struct proxy_route *route, void *context),
-                        void *context);
-
-/* The same for restricted routes. Every ".." makes a path ambiguous here, because an instance that
- * does not remove dot segments would serve "/admin/../x" from "/admin". */
-bool proxy_restricted_visit(const struct proxy *proxy, struct proxy_head *head,
-                            bool (*visit)(const struct proxy_route *route, void *context),
-                            void *context);
+                        const struct proxy_search *search);
 /* Whether a ".." in the path of a request target removes a segment. */
 bool proxy_has_parent_segment(struct slice target);
 
@@ -283,7 +288,6 @@ bool proxy_has_parent_segment(struct slice target);
 
 /* Derives the fields for options from route->route. Returns false without memory. */
 bool proxy_route_prepare(struct proxy_route *route);
-void proxy_route_release(struct proxy_route *route);
 /* Fills in the options that do not depend on checks. */
 void proxy_options_open(struct proxy_options *options, const struct proxy_route *route,
                         const struct proxy_head *head);

@@ -80,9 +80,10 @@ static bool rate_charge(const struct proxy_route *route, void *context)
 bool proxy_rate_admits(struct proxy *proxy, const struct proxy_ask *ask, uint32_t *seconds)
 {
     struct rate_request request = {proxy, ask, seconds};
+    const struct proxy_search search = {.visit = rate_charge, .context = &request};
 
     return !proxy_refresh(proxy, ask->now) || !proxy->buckets ||
-           proxy_routes_visit(proxy, ask->head, rate_charge, &request);
+           proxy_routes_visit(proxy, ask->head, &search);
 }
 
 unsigned proxy_rate_tell(struct proxy *proxy, struct spent rows[PROXY_SPENT_MAX])

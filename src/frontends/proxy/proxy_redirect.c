@@ -39,7 +39,7 @@ bool proxy_acme_respond(const struct proxy *proxy, const struct proxy_head *head
     struct slice token;
 
     if (proxy->thumbprint_size == 0 || !slice_has_prefix(head->target, path) ||
-        (!proxy_is_method(head, "GET") && !proxy_is_method(head, "HEAD")))
+        !proxy_is_read(head))
         return false;
     token = slice_of(head->target.data + path.size, head->target.size - path.size);
     if (!acme_is_token(token) || !acme_has_host(proxy, proxy_host_trim(head->host)))
@@ -116,13 +116,13 @@ bool proxy_slash_respond(const struct proxy_route *route, const struct proxy_hea
                          size_t prefix_size, struct proxy_admission *admission)
 {
     struct slice rest = slice_of(head->target.data + prefix_size, head->target.size - prefix_size);
-    struct slice path = route->route.path, accept = proxy_field_find(head, slice_text("accept"));
+    struct slice path = route->route.path, accept = proxy_value(head, "accept");
     struct writer out;
 
     if (accept.size == 0 || !memmem(accept.data, accept.size, "text/html", strlen("text/html")))
         return false;
     if (prefix_size == 0 || (rest.size > 0 && rest.data[0] == '/') || head->is_upgrade ||
-        (!proxy_is_method(head, "GET") && !proxy_is_method(head, "HEAD")))
+        !proxy_is_read(head))
         return false;
     /* The route's own path is used, because browsers would read "//app/" as a host. */
     while (path.size > 0 && (path.data[0] == '/' || path.data[0] == '\\'))

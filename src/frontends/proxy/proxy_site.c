@@ -4,16 +4,8 @@
 #include "proxy_private.h"
 
 /* No other header can affect the response, and none reaches the front end. */
-static bool site_reads(struct slice name)
-{
-    static const char *const names[] = {"accept",        "accept-encoding", "if-match",
-                                        "if-none-match", "if-range",        "range"};
-
-    for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-        if (text_is_word(name, names[i]))
-            return true;
-    return false;
-}
+static const char *const site_fields[] = {
+    "accept", "accept-encoding", "if-match", "if-none-match", "if-range", "range", NULL};
 
 bool proxy_site_rewrite(const struct proxy *proxy, struct proxy_head *head, struct writer *target)
 {
@@ -29,7 +21,7 @@ bool proxy_site_rewrite(const struct proxy *proxy, struct proxy_head *head, stru
     write_slice(target, head->target);
     head->target = slice_of(target->data, target->size);
     for (unsigned i = 0; i < head->count; i++)
-        if (site_reads(head->fields[i].name))
+        if (proxy_is_among(head->fields[i].name, site_fields))
             head->fields[kept++] = head->fields[i];
     head->count = kept;
     return true;

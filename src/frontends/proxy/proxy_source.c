@@ -50,7 +50,7 @@ static enum status line_read(struct slice bytes, struct address *from, size_t *s
 static enum status head_read(struct slice bytes, struct address *from, size_t *size)
 {
     const uint8_t *head = bytes.data, *addresses = head + HEAD_SIZE;
-    size_t length;
+    size_t length, ip_size;
 
     if (bytes.size < HEAD_SIZE)
         return STATUS_INCOMPLETE;
@@ -60,18 +60,16 @@ static enum status head_read(struct slice bytes, struct address *from, size_t *s
         return STATUS_BAD;
     if (bytes.size < *size)
         return STATUS_INCOMPLETE;
-    if (head[12] == 0x20) /* LOCAL: the proxy asks for itself */
+    /* 0x20 is LOCAL: the proxy asks for itself. 0x11 and 0x21 are TCP over IPv4 and IPv6. */
+    if (head[12] == 0x20 || (head[13] != 0x11 && head[13] != 0x21))
         return STATUS_OK;
-    if (head[13] == 0x11 && length >= 12) {
-        *from = (struct address){.family = 4, .port = (uint16_t)(addresses[8] << 8 | addresses[9])};
-        memcpy(from->ip, addresses, 4);
-    } else if (head[13] == 0x21 && length >= 36) {
-        *from =
-            (struct address){.family = 6, .port = (uint16_t)(addresses[32] << 8 | addresses[33])};
-        memcpy(from->ip, addresses, 16);
-    }
-    return head[13] == 0x11 || head[13] == 0x21 ? (from->family ? STATUS_OK : STATUS_BAD)
-                                                : STATUS_OK;
+    ip_size = head[13] == 0x11 ? 4 : 16;
+    if (length < 2 * ip_size + 4)
+        return STATUS_BAD;
+    from->family = head[13] == 0x11 ? 4 : 6;
+    from->port = (uint16_t)(addresses[2 * ip_size] << 8 | addresses[2 * ip_size + 1]);
+    memcpy(from->ip, addresses, ip_size);
+    return STATUS_OK;
 }
 
 enum status proxy_source_read(struct slice bytes, struct address *from, size_t *size)
@@ -108,13 +106,8 @@ void proxy_source_write(unsigned version, const struct address *from, const stru
 
     if (from->family != to->family) /* the header has one family, and the client's matters more */
         to = &unspecified;
-    if (from->family == 0) {
-        if (version == 1)
-            write_slice(out, slice_text("PROXY UNKNOWN\r\n"));
-        else
-            write_bytes(out, signature, sizeof(signature));
-        if (version != 1)
-            write_u32(out, 0x20000000); /* LOCAL */
+    if (version == 1 && from->family == 0) {
+        write_slice(out, slice_text("PROXY UNKNOWN\r\n"));
         return;
     }
     if (version == 1) {
@@ -127,6 +120,10 @@ void proxy_source_write(unsigned version, const struct address *from, const stru
         return;
     }
     write_bytes(out, signature, sizeof(signature));
+    if (from->family == 0) {
+        write_u32(out, 0x20000000); /* LOCAL */
+        return;
+    }
     write_u8(out, 0x21);
     write_u8(out, is_v6 ? 0x21 : 0x11);
     write_u16(out, (uint16_t)(2 * size + 4));

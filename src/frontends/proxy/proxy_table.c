@@ -92,7 +92,10 @@ static void table_clear(struct proxy *proxy)
         free(proxy->services[i].targets);
     for (uint32_t i = 0; i < proxy->route_count; i++) {
         blob_drop(&proxy->routes[i].path);
-        proxy_route_release(&proxy->routes[i]);
+        blob_drop(&proxy->routes[i].request_headers);
+        blob_drop(&proxy->routes[i].response_headers);
+        blob_drop(&proxy->routes[i].destination);
+        free(proxy->routes[i].networks);
     }
     proxy->has_options = false;
     free(proxy->services);
@@ -100,11 +103,8 @@ static void table_clear(struct proxy *proxy)
     proxy->services = NULL;
     proxy->routes = NULL;
     proxy->service_count = proxy->route_count = 0;
-    while ((at = map_next(&proxy->targets, at, NULL, &value))) {
-        struct proxy_target *target = value;
-
-        target->is_known = false;
-    }
+    while ((at = map_next(&proxy->targets, at, NULL, &value)))
+        ((struct proxy_target *)value)->is_known = false;
     list_for_each (&proxy->caches, link)
         list_entry(link, struct proxy_cache, in_caches)->is_routed = false;
 }

@@ -59,8 +59,7 @@ static uint32_t seconds_of(struct slice text)
 
 static void control_take(struct proxy_control *control, struct slice part)
 {
-    const uint8_t *mark = part.size ? memchr(part.data, '=', part.size) : NULL;
-    struct slice name = slice_of(part.data, mark ? (size_t)(mark - part.data) : part.size);
+    struct slice name = text_split(&part, '=');
 
     for (unsigned i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
         enum proxy_word word = words[i].word;
@@ -68,8 +67,8 @@ static void control_take(struct proxy_control *control, struct slice part)
         if (!text_is_word(name, words[i].name) || control->said >> word & 1)
             continue; /* of two the first counts */
         control->said |= 1u << word;
-        if (mark)
-            control->seconds[word] = seconds_of(slice_of(mark + 1, part.size - name.size - 1));
+        if (part.data)
+            control->seconds[word] = seconds_of(part);
         else if (word == WORD_MAX_STALE)
             control->seconds[word] = SECONDS_MAX;
     }
@@ -114,8 +113,7 @@ static bool targeted_take(struct proxy_control *control, const struct proxy_memb
 
         if (!text_is_word(member->key, words[i].name))
             continue;
-        if (is_duration &&
-            (value.data[0] < '0' || value.data[0] > '9' || memchr(value.data, '.', value.size)))
+        if (is_duration && (!text_is_digit(value.data[0]) || memchr(value.data, '.', value.size)))
             return false;
         control->said &= ~(1u << word);
         control->said |= slice_equal(value, slice_text("?0")) ? 0 : 1u << word;
@@ -231,16 +229,11 @@ static bool lifetime_read(const struct proxy_head *answer, const struct proxy_co
     else if (!expires.data)
         return proxy_says(control, WORD_NO_CACHE); /* it is revalidated each time */
     else if (date_read(expires, wall_ms, &end)) {
-        (void)date_read(proxy_field_find(answer, slice_text("date")), wall_ms, &date);
+        (void)date_read(proxy_value(answer, "date"), wall_ms, &date);
         end = end > date ? (end - date) / 1000 : 0;
         *lifetime = end < SECONDS_MAX ? (uint32_t)end : SECONDS_MAX;
     }
     return true;
-}
-
-static bool has_field_of(const struct proxy_head *head, const char *name)
-{
-    return proxy_field_find(head, slice_text(name)).data != NULL;
 }
 
 struct proxy_terms proxy_terms_of(const struct proxy_head *answer, uint8_t shown, uint64_t wall_ms)
@@ -248,7 +241,7 @@ struct proxy_terms proxy_terms_of(const struct proxy_head *answer, uint8_t shown
     struct proxy_control control;
     struct slice expires =
         response_control(answer, &control) ? SLICE_NONE : proxy_value(answer, "expires");
-    struct slice age = proxy_field_find(answer, slice_text("age"));
+    struct slice age = proxy_value(answer, "age");
     struct proxy_terms terms = {
         .is_for_all = proxy_says(&control, WORD_PUBLIC) || proxy_says(&control, WORD_S_MAXAGE),
         .is_asked_for = proxy_says(&control, WORD_NO_CACHE),
@@ -262,14 +255,15 @@ struct proxy_terms proxy_terms_of(const struct proxy_head *answer, uint8_t shown
     if (!proxy_says(&control, WORD_STRICT) && !terms.is_asked_for)
         terms.stale_while = control.seconds[WORD_STALE_WHILE];
     terms.is_kept = is_kept_status(answer->status) && !proxy_says(&control, WORD_NO_STORE) &&
-                    !proxy_says(&control, WORD_PRIVATE) && !has_field_of(answer, "set-cookie") &&
-                    vary_read(answer, &terms) &&
+                    !proxy_says(&control, WORD_PRIVATE) &&
+                    !proxy_value(answer, "set-cookie").data && vary_read(answer, &terms) &&
                     lifetime_read(answer, &control, expires, wall_ms, &terms.lifetime) &&
                     proxy_is_for(&terms, shown);
     /* A response that is never fresh is only useful with a validator. Unless it is public, it may
      * depend on a login that the proxy cannot see, so the application must approve each use. */
     if ((terms.lifetime == 0 && terms.stale_while == 0) || terms.is_asked_for) {
-        terms.is_kept &= has_field_of(answer, "etag") || has_field_of(answer, "last-modified");
+        terms.is_kept &=
+            proxy_value(answer, "etag").data || proxy_value(answer, "last-modified").data;
         terms.is_strict |= !terms.is_for_all;
     }
     return terms;

@@ -138,7 +138,7 @@ struct proxy_part proxy_part_of(struct slice range, uint64_t size)
     uint64_t first, last;
     bool has_first, has_last;
 
-    if (range.size < 8 || !text_is_word(slice_of(range.data, 6), "bytes="))
+    if (range.size < 8 || !proxy_begins_with(range, "bytes="))
         return all;
     range = slice_of(range.data + 6, range.size - 6);
     has_first = digits_next(&range, &first);

@@ -152,12 +152,8 @@ static bool visit_is_shared(const struct proxy_visit *visit, instant now)
 /* Conditions of these kinds are for the instance. */
 static bool is_for_instance(const struct proxy_head *head)
 {
-    static const char *const fields[] = {"if-match", "if-unmodified-since"};
-
-    for (unsigned i = 0; i < sizeof(fields) / sizeof(fields[0]); i++)
-        if (proxy_value(head, fields[i]).data)
-            return true;
-    return head->is_chunked || head->length > 0 || head->is_upgrade;
+    return proxy_value(head, "if-match").data || proxy_value(head, "if-unmodified-since").data ||
+           head->is_chunked || head->length > 0 || head->is_upgrade;
 }
 
 static void visit_find(struct proxy_visit *visit, const struct proxy_ask *ask)
@@ -254,7 +250,7 @@ enum proxy_cached proxy_cache_enter(struct proxy *proxy, const struct proxy_ask 
     if (!visit->page)
         return PROXY_CACHE_ASK;
     proxy_page_heed(visit->page);
-    if (proxy_is_method(ask->head, "GET") || proxy_is_method(ask->head, "HEAD")) {
+    if (proxy_is_read(ask->head)) {
         visit->why = "bypass";
         return is_for_instance(ask->head) ? PROXY_CACHE_ASK : visit_begin(visit, ask);
     }

@@ -5,36 +5,19 @@
 
 #include "proxy_private.h"
 
-static void write_words(struct writer *out, const char *text)
-{
-    write_slice(out, slice_text(text));
-}
-
-static void write_line(struct writer *out, const char *name, struct slice value)
-{
-    write_words(out, name);
-    write_slice(out, value);
-    write_words(out, "\r\n");
-}
-
 /* How the body ends, in words. */
 static void write_framing(const struct proxy_head *head, struct writer *out)
 {
     if (head->is_chunked) {
-        write_words(out, "Transfer-Encoding: chunked\r\n");
+        proxy_put_text(out, "Transfer-Encoding: chunked\r\n");
     } else if (head->has_length) {
-        write_words(out, "Content-Length: ");
+        proxy_put_text(out, "Content-Length: ");
         proxy_put_number(out, head->length);
-        write_words(out, "\r\n");
+        proxy_put_text(out, "\r\n");
     }
 }
 
 /* --- requests */
-
-static bool has_field(const struct proxy_head *head, const char *name)
-{
-    return proxy_field_find(head, slice_text(name)).data != NULL;
-}
 
 /* Whether the client's route sets or removes a header. */
 static bool route_sets(const struct proxy_client *client, struct slice name)
@@ -49,21 +32,20 @@ static void write_route_headers(struct slice headers, struct writer *out)
     while (route_pair_next(&headers, &name, &value))
         if (value.size > 0) {
             write_slice(out, name);
-            write_line(out, ": ", value);
+            proxy_put_field(out, ": ", value);
         }
 }
 
 static void write_forwarded_for(const struct proxy_head *head, const struct proxy_client *client,
                                 struct writer *out)
 {
-    write_words(out, "X-Forwarded-For: ");
+    proxy_put_text(out, "X-Forwarded-For: ");
     for (unsigned i = 0; client->is_trusted && i < head->count; i++)
         if (head->fields[i].known == PROXY_FORWARDED_FOR && head->fields[i].value.size > 0) {
             write_slice(out, head->fields[i].value);
-            write_words(out, ", ");
+            proxy_put_text(out, ", ");
         }
-    write_slice(out, client->address);
-    write_words(out, "\r\n");
+    proxy_put_field(out, "", client->address);
 }
 
 static void write_forwarded(const struct proxy_head *head, const struct proxy_client *client,
@@ -71,13 +53,13 @@ static void write_forwarded(const struct proxy_head *head, const struct proxy_cl
 {
     if (!route_sets(client, slice_text("x-forwarded-for")))
         write_forwarded_for(head, client, out);
-    if ((!client->is_trusted || !has_field(head, "x-forwarded-proto")) &&
+    if ((!client->is_trusted || !proxy_value(head, "x-forwarded-proto").data) &&
         !route_sets(client, slice_text("x-forwarded-proto")))
-        write_words(out, client->is_tls ? "X-Forwarded-Proto: https\r\n"
-                                        : "X-Forwarded-Proto: http\r\n");
-    if ((!client->is_trusted || !has_field(head, "x-forwarded-host")) &&
+        proxy_put_text(out, client->is_tls ? "X-Forwarded-Proto: https\r\n"
+                                           : "X-Forwarded-Proto: http\r\n");
+    if ((!client->is_trusted || !proxy_value(head, "x-forwarded-host").data) &&
         !route_sets(client, slice_text("x-forwarded-host")))
-        write_line(out, "X-Forwarded-Host: ", head->authority);
+        proxy_put_field(out, "X-Forwarded-Host: ", head->authority);
 }
 
 static bool request_passes(const struct proxy_head *head, const struct proxy_field *field,
@@ -117,14 +99,13 @@ static bool is_http2(struct slice upgrade)
 /* What both sides of the next connection have to agree on. */
 static void write_wishes(const struct proxy_head *head, struct writer *out)
 {
-    struct slice upgrade = proxy_field_find(head, slice_text("upgrade"));
-    struct slice te = proxy_field_find(head, slice_text("te"));
+    struct slice upgrade = proxy_value(head, "upgrade");
 
     if (head->is_upgrade && upgrade.size > 0 && !is_http2(upgrade)) {
-        write_line(out, "Upgrade: ", upgrade);
-        write_words(out, "Connection: upgrade\r\n");
-    } else if (te.size == 8 && strncasecmp((const char *)te.data, "trailers", 8) == 0) {
-        write_words(out, "TE: trailers\r\nConnection: TE\r\n");
+        proxy_put_field(out, "Upgrade: ", upgrade);
+        proxy_put_text(out, "Connection: upgrade\r\n");
+    } else if (text_is_word(proxy_value(head, "te"), "trailers")) {
+        proxy_put_text(out, "TE: trailers\r\nConnection: TE\r\n");
     }
 }
 
@@ -134,20 +115,21 @@ void proxy_request_write(const struct proxy_head *head, const struct proxy_clien
     write_slice(out, head->method);
     write_u8(out, ' ');
     write_slice(out, head->target);
-    write_words(out, " HTTP/1.1\r\n");
+    proxy_put_text(out, " HTTP/1.1\r\n");
     if (!route_sets(client, slice_text("host")))
-        write_line(out, "Host: ", head->authority);
+        proxy_put_field(out, "Host: ", head->authority);
     if (client->headers.size > 0)
         write_route_headers(client->headers, out);
     for (unsigned i = 0; i < head->count; i++)
         if (request_passes(head, &head->fields[i], client->is_trusted) &&
             !route_sets(client, head->fields[i].name))
-            write_line(out, "", head->fields[i].line);
+            proxy_put_field(out, "", head->fields[i].line);
     write_framing(head, out);
     write_forwarded(head, client, out);
     write_wishes(head, out);
     write_slice(out, client->lines);
-    write_words(out, route_sets(client, slice_text("via")) ? "\r\n" : "Via: 1.1 gossamer\r\n\r\n");
+    proxy_put_text(out,
+                   route_sets(client, slice_text("via")) ? "\r\n" : "Via: 1.1 gossamer\r\n\r\n");
 }
 
 /* --- answers */
@@ -178,30 +160,29 @@ static bool answer_passes(const struct proxy_head *head, const struct proxy_fiel
 void proxy_answer_write(const struct proxy_head *head, const struct proxy_told *told,
                         struct writer *out)
 {
-    write_words(out, "HTTP/1.1 ");
+    proxy_put_text(out, "HTTP/1.1 ");
     proxy_put_number(out, head->status);
-    write_u8(out, ' ');
-    write_line(out, "", head->reason);
+    proxy_put_field(out, " ", head->reason);
     for (unsigned i = 0; i < head->count; i++)
         if (answer_passes(head, &head->fields[i]))
-            write_line(out, "", head->fields[i].line);
+            proxy_put_field(out, "", head->fields[i].line);
     if (!head->is_chunked || !told->is_http10)
         write_framing(head, out);
     if (head->status == 101)
-        write_words(out, "Connection: upgrade\r\n");
+        proxy_put_text(out, "Connection: upgrade\r\n");
     else if (told->is_closing && head->status >= 200)
-        write_words(out, "Connection: close\r\n");
+        proxy_put_text(out, "Connection: close\r\n");
     if (told->served_by.size > 0 && head->status >= 200)
-        write_line(out, "X-Served-By: ", told->served_by);
+        proxy_put_field(out, "X-Served-By: ", told->served_by);
     if (head->status >= 200)
         write_slice(out, told->lines);
     if (told->cookie.size > 0 && head->status >= 200) {
-        write_words(out, "Set-Cookie: " PROXY_COOKIE_NAME "=");
+        proxy_put_text(out, "Set-Cookie: " PROXY_COOKIE_NAME "=");
         write_slice(out, told->cookie);
-        write_words(out, "; Path=");
+        proxy_put_text(out, "; Path=");
         write_slice(out, told->cookie_path);
-        write_words(out, told->is_tls ? "; Secure" : "");
-        write_words(out, "; HttpOnly; SameSite=Lax\r\n");
+        proxy_put_text(out, told->is_tls ? "; Secure" : "");
+        proxy_put_text(out, "; HttpOnly; SameSite=Lax\r\n");
     }
-    write_words(out, "\r\n");
+    proxy_put_text(out, "\r\n");
 }
