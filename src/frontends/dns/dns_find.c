@@ -240,29 +240,22 @@ static void find_named(const struct dns *dns, const struct dns_query *query, uin
 
 /* --- peers and addresses */
 
-/* Reads 8 or 32 hexadecimal digits. */
-static bool address_read(struct slice text, struct address *address)
-{
-    *address = (struct address){.family = text.size == 8 ? 4 : 6};
-    if (text.size != 8 && text.size != 32)
-        return false;
-    for (size_t i = 0; i < text.size / 2; i++) {
-        uint64_t byte;
-
-        if (field_hex(slice_of(text.data + 2 * i, 2), &byte) != 2)
-            return false;
-        address->ip[i] = (uint8_t)byte;
-    }
-    return true;
-}
-
+/* The name is an address in 8 or 32 hexadecimal digits. */
 static void find_address(struct slice name, struct dns_found *found)
 {
-    struct dns_server server = {0};
+    struct dns_server server = {.address.family = name.size == 8 ? 4 : 6};
 
-    found->is_known = address_read(name, &server.address);
-    if (found->is_known)
-        found_offer(found, &server, 0);
+    if (name.size != 8 && name.size != 32)
+        return;
+    for (size_t i = 0; i < name.size / 2; i++) {
+        uint64_t byte;
+
+        if (field_hex(slice_of(name.data + 2 * i, 2), &byte) != 2)
+            return;
+        server.address.ip[i] = (uint8_t)byte;
+    }
+    found->is_known = true;
+    found_offer(found, &server, 0);
 }
 
 /* Returns whether the name of an external node ends in these labels. */

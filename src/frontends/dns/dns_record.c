@@ -63,13 +63,14 @@ static void write_pointer(struct writer *out, uint16_t at)
 
 /* --- records */
 
-/* Begins a record behind its owner; its data follow. */
-static void record_begin(struct writer *out, enum dns_type type, uint32_t ttl)
+/* Begins a record after its owner, and returns the offset of its data. */
+static size_t record_begin(struct writer *out, enum dns_type type, uint32_t ttl)
 {
     write_u16(out, (uint16_t)type);
     write_u16(out, 1);
     write_u32(out, ttl);
     write_u16(out, 0);
+    return out->size;
 }
 
 /* Ends the record that began at `begin`, with its data at `data`. */
@@ -103,8 +104,7 @@ bool dns_write_address(struct dns_reply *reply, const struct dns_server *server)
         write_server(out, server);
         write_pointer(out, reply->domain);
     }
-    record_begin(out, is_v4 ? TYPE_A : TYPE_AAAA, TTL_S);
-    data = out->size;
+    data = record_begin(out, is_v4 ? TYPE_A : TYPE_AAAA, TTL_S);
     write_bytes(out, server->address.ip, is_v4 ? 4 : 16);
     return record_end(reply, begin, data);
 }
@@ -115,8 +115,7 @@ bool dns_write_srv(struct dns_reply *reply, struct dns_server *server)
     size_t begin = out->size, data;
 
     write_pointer(out, reply->owner);
-    record_begin(out, TYPE_SRV, TTL_S);
-    data = out->size;
+    data = record_begin(out, TYPE_SRV, TTL_S);
     write_u16(out, 1); /* all have one priority */
     write_u16(out, server->weight);
     write_u16(out, server->port);
@@ -139,8 +138,8 @@ bool dns_write_alias(struct dns_reply *reply, struct slice name)
     size_t begin = out->size, data;
 
     write_pointer(out, reply->owner);
-    record_begin(out, TYPE_CNAME, 0); /* remembered, it would hide the SRV records of its name */
-    data = out->size;
+    data = record_begin(out, TYPE_CNAME,
+                        0); /* remembered, it would hide the SRV records of its name */
     reply->owner = (uint16_t)data;
     write_slice(out, name);
     return record_end(reply, begin, data);
@@ -152,8 +151,7 @@ bool dns_write_ns(struct dns_reply *reply, struct dns_server *self)
     size_t begin = out->size, data;
 
     write_pointer(out, reply->domain);
-    record_begin(out, TYPE_NS, TTL_S);
-    data = out->size;
+    data = record_begin(out, TYPE_NS, TTL_S);
     self->named = (uint16_t)data;
     write_server(out, self);
     write_pointer(out, reply->domain);
@@ -167,8 +165,7 @@ bool dns_write_soa(struct dns_reply *reply, bool is_denial)
     size_t begin = out->size, data;
 
     write_pointer(out, reply->domain);
-    record_begin(out, TYPE_SOA, is_denial ? TTL_DENIAL_S : TTL_S);
-    data = out->size;
+    data = record_begin(out, TYPE_SOA, is_denial ? TTL_DENIAL_S : TTL_S);
     if (self.peer)
         write_server(out, &self);
     write_pointer(out, reply->domain);

@@ -40,26 +40,19 @@ void h2_fields_close(struct h2_fields *fields)
 void h2_fields_add(struct h2_fields *fields, struct slice name, struct slice value)
 {
     uint8_t *room = NULL;
+    struct writer out;
 
     if (!fields->is_too_large && name.size < H2_HEAD_MAX && value.size < H2_HEAD_MAX)
         room = buffer_reserve(&fields->bytes, 4 + name.size + value.size);
     fields->is_too_large = !room;
     if (!room)
         return;
-    room[0] = (uint8_t)(name.size >> 8);
-    room[1] = (uint8_t)name.size;
-    room[2] = (uint8_t)(value.size >> 8);
-    room[3] = (uint8_t)value.size;
-    if (name.size > 0)
-        memcpy(room + 4, name.data, name.size);
-    if (value.size > 0)
-        memcpy(room + 4 + name.size, value.data, value.size);
-    fields->bytes.size += 4 + name.size + value.size;
-}
-
-static struct reader fields_begin(const struct h2_fields *fields)
-{
-    return reader_over(slice_of(fields->bytes.data, fields->bytes.size));
+    out = writer_over(room, 4 + name.size + value.size);
+    write_u16(&out, (uint16_t)name.size);
+    write_u16(&out, (uint16_t)value.size);
+    write_slice(&out, name);
+    write_slice(&out, value);
+    fields->bytes.size += out.size;
 }
 
 static bool fields_next(struct reader *reader, struct field *field)
@@ -76,6 +69,11 @@ static bool fields_next(struct reader *reader, struct field *field)
 }
 
 /* --- what may stand where */
+
+static bool is_text(struct slice text, const char *word)
+{
+    return slice_equal(text, slice_text(word));
+}
 
 /* Without capitals (RFC 9113 section 8.2.1). */
 static bool is_name(struct slice text)
@@ -98,7 +96,7 @@ static bool is_word(struct slice text)
 static bool is_one_of(struct slice name, const char *const *names)
 {
     for (; *names; names++)
-        if (slice_equal(name, slice_text(*names)))
+        if (is_text(name, *names))
             return true;
     return false;
 }
@@ -137,25 +135,22 @@ static void parts_take(struct parts *parts, struct slice *part, struct slice val
 
 static void parts_add(struct parts *parts, const struct field *field)
 {
-    static const struct {
-        const char *name;
-        size_t part;
-    } rows[] = {{":method", offsetof(struct parts, method)},
-                {":path", offsetof(struct parts, path)},
-                {":authority", offsetof(struct parts, authority)},
-                {"host", offsetof(struct parts, host)},
-                {"content-length", offsetof(struct parts, length)}};
-
-    for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++)
-        if (slice_equal(field->name, slice_text(rows[i].name))) {
-            parts_take(parts, (struct slice *)(void *)((char *)parts + rows[i].part), field->value);
-            return;
-        }
-    parts->has_cookie |= slice_equal(field->name, slice_text("cookie"));
-    if (!slice_equal(field->name, slice_text(":scheme")))
+    if (is_text(field->name, ":method"))
+        parts_take(parts, &parts->method, field->value);
+    else if (is_text(field->name, ":path"))
+        parts_take(parts, &parts->path, field->value);
+    else if (is_text(field->name, ":authority"))
+        parts_take(parts, &parts->authority, field->value);
+    else if (is_text(field->name, "host"))
+        parts_take(parts, &parts->host, field->value);
+    else if (is_text(field->name, "content-length"))
+        parts_take(parts, &parts->length, field->value);
+    else if (is_text(field->name, "cookie"))
+        parts->has_cookie = true;
+    else if (is_text(field->name, "te"))
+        parts->is_bad |= !is_text(field->value, "trailers");
+    else if (!is_text(field->name, ":scheme"))
         parts->is_bad |= !is_name(field->name) || is_of_connection(field->name);
-    if (slice_equal(field->name, slice_text("te")))
-        parts->is_bad |= !slice_equal(field->value, slice_text("trailers"));
 }
 
 static bool parts_length(const struct parts *parts, bool is_whole, struct h2_message *request)
@@ -171,7 +166,7 @@ static bool parts_length(const struct parts *parts, bool is_whole, struct h2_mes
 /* Whether all that is to be written may be. */
 static bool parts_read(struct parts *parts, const struct h2_fields *fields)
 {
-    struct reader reader = fields_begin(fields);
+    struct reader reader = reader_over(buffer_slice(&fields->bytes));
     struct field field;
 
     while (fields_next(&reader, &field)) {
@@ -187,12 +182,12 @@ static bool parts_read(struct parts *parts, const struct h2_fields *fields)
 /* A client may cut its cookies into crumbs, so that each is compressed by itself. */
 static void write_cookies(const struct h2_fields *fields, struct writer *out)
 {
-    struct reader reader = fields_begin(fields);
+    struct reader reader = reader_over(buffer_slice(&fields->bytes));
     struct field field;
     const char *before = "Cookie: ";
 
     while (fields_next(&reader, &field))
-        if (slice_equal(field.name, slice_text("cookie"))) {
+        if (is_text(field.name, "cookie")) {
             write_slice(out, slice_text(before));
             write_slice(out, field.value);
             before = "; ";
@@ -203,9 +198,8 @@ static void write_cookies(const struct h2_fields *fields, struct writer *out)
 static void write_framing(const struct parts *parts, const struct h2_message *request,
                           struct writer *out)
 {
-    bool is_with_body = slice_equal(parts->method, slice_text("POST")) ||
-                        slice_equal(parts->method, slice_text("PUT")) ||
-                        slice_equal(parts->method, slice_text("PATCH"));
+    bool is_with_body = is_text(parts->method, "POST") || is_text(parts->method, "PUT") ||
+                        is_text(parts->method, "PATCH");
 
     if (request->is_chunked)
         write_line(out, slice_text("Transfer-Encoding"), slice_text("chunked"));
@@ -218,14 +212,14 @@ static void write_framing(const struct parts *parts, const struct h2_message *re
 static void write_fields(const struct h2_fields *fields, struct writer *out)
 {
     static const char *const written[] = {"host", "content-length", "cookie", NULL};
-    struct reader reader = fields_begin(fields);
+    struct reader reader = reader_over(buffer_slice(&fields->bytes));
     struct field field;
 
     while (fields_next(&reader, &field)) {
         if (field.name.data[0] == ':' || is_one_of(field.name, written))
             continue;
         write_line(out, field.name, field.value);
-        if (slice_equal(field.name, slice_text("te")))
+        if (is_text(field.name, "te"))
             write_line(out, slice_text("Connection"), field.name);
     }
 }
@@ -244,8 +238,10 @@ static enum status write_begin(const struct h2_fields *fields, struct buffer *bu
     return STATUS_OK;
 }
 
-static enum status write_end(const struct writer *out, struct buffer *buffer)
+/* Appends the empty line that ends the fields. */
+static enum status write_end(struct writer *out, struct buffer *buffer)
 {
+    write_bytes(out, "\r\n", 2);
     if (out->is_full)
         return STATUS_TOO_LARGE;
     buffer->size += out->size;
@@ -264,7 +260,7 @@ enum status h2_request_write(const struct h2_fields *fields, bool is_whole,
         return status;
     if (!parts_read(&parts, fields) || !parts_length(&parts, is_whole, request))
         return STATUS_BAD;
-    request->is_head = slice_equal(parts.method, slice_text("HEAD"));
+    request->is_head = is_text(parts.method, "HEAD");
     write_slice(&out, parts.method);
     write_u8(&out, ' ');
     write_slice(&out, parts.path);
@@ -275,7 +271,6 @@ enum status h2_request_write(const struct h2_fields *fields, bool is_whole,
     if (parts.has_cookie)
         write_cookies(fields, &out);
     write_framing(&parts, request, &out);
-    write_bytes(&out, "\r\n", 2);
     return write_end(&out, head);
 }
 
@@ -284,8 +279,8 @@ enum status h2_request_write(const struct h2_fields *fields, bool is_whole,
 /* Whether a header announces trailers. A gRPC response always ends with some. */
 static bool announces_trailers(const struct field *field)
 {
-    return slice_equal(field->name, slice_text("trailer")) ||
-           (slice_equal(field->name, slice_text("content-type")) &&
+    return is_text(field->name, "trailer") ||
+           (is_text(field->name, "content-type") &&
             slice_has_prefix(field->value, slice_text("application/grpc")));
 }
 
@@ -293,20 +288,20 @@ static bool announces_trailers(const struct field *field)
 static bool answer_read(const struct h2_fields *fields, struct h2_message *message,
                         struct parts *parts)
 {
-    struct reader reader = fields_begin(fields);
+    struct reader reader = reader_over(buffer_slice(&fields->bytes));
     struct field field;
 
     while (fields_next(&reader, &field)) {
-        bool is_status = slice_equal(field.name, slice_text(":status"));
+        bool is_status = is_text(field.name, ":status");
 
         if (!field_is_value(field.value) ||
             (!is_status && (!is_name(field.name) || is_of_connection(field.name))))
             return false;
-        if (slice_equal(field.name, slice_text("content-length")))
+        if (is_text(field.name, "content-length"))
             parts_take(parts, &parts->length, field.value);
         parts->expects_trailers |= announces_trailers(&field);
         for (size_t i = 0; is_status && i < field.value.size; i++) {
-            if (field.value.data[i] < '0' || field.value.data[i] > '9' || message->status > 99)
+            if (!text_is_digit(field.value.data[i]) || message->status > 99)
                 return false;
             message->status = message->status * 10 + field.value.data[i] - '0';
         }
@@ -346,7 +341,6 @@ enum status h2_answer_write(const struct h2_fields *fields, bool is_whole,
     else if (parts.length.data || !is_bare)
         write_line(&out, slice_text("Content-Length"),
                    parts.length.data ? parts.length : slice_text("0"));
-    write_bytes(&out, "\r\n", 2);
     return write_end(&out, head);
 }
 
@@ -355,7 +349,7 @@ enum status h2_trailers_write(const struct h2_fields *fields, struct buffer *buf
     /* They belong to a head, and must not be heard twice (RFC 9110 section 6.5.1). */
     static const char *const kept_back[] = {
         "host", "content-length", "authorization", "cookie", "trailer", "te", NULL};
-    struct reader reader = fields_begin(fields);
+    struct reader reader = reader_over(buffer_slice(&fields->bytes));
     struct field field;
     struct writer out;
     enum status status = write_begin(fields, buffer, &out);
@@ -369,6 +363,5 @@ enum status h2_trailers_write(const struct h2_fields *fields, struct buffer *buf
         if (!is_one_of(field.name, kept_back))
             write_line(&out, field.name, field.value);
     }
-    write_bytes(&out, "\r\n", 2);
     return write_end(&out, buffer);
 }
