@@ -373,8 +373,7 @@ static enum edge_step serve_step_chunked(struct edge_conn *conn)
     if (status == STATUS_OK && http_conn(conn)->is_discarding)
         conn->phase = PHASE_HEAD;
     else if (status == STATUS_OK)
-        return serve_complete(conn, slice_of(http_conn(conn)->chunked->bytes.data,
-                                             http_conn(conn)->chunked->bytes.size));
+        return serve_complete(conn, buffer_slice(&http_conn(conn)->chunked->bytes));
     else if (http_conn(conn)->is_discarding)
         edge_conn_close(conn);
     else {
@@ -413,7 +412,23 @@ static enum edge_step serve_step_body(struct edge_conn *conn)
     return serve_complete(conn, bytes);
 }
 
-static void serve_end(struct edge_conn *conn);
+/* Handles the end of input. */
+static void serve_end(struct edge_conn *conn)
+{
+    const struct edge_transfer *transfer = edge_transfer_reading(conn);
+
+    if (serve_is_held(conn) || (transfer && !(transfer->wants_body && http_conn(conn)->is_ended))) {
+        http_conn(conn)->is_ended = true; /* requests that have arrived are still answered */
+        return;
+    }
+    if (conn->phase == PHASE_BATCH) {
+        edge_batch_close(http_conn(conn)->batch);
+        return;
+    }
+    if (conn->phase == PHASE_BODY && !http_conn(conn)->is_discarding)
+        conn->ring.tail--; /* it will never be complete, so it is never answered */
+    edge_conn_close(conn);
+}
 
 static bool serve_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
 {
@@ -453,24 +468,7 @@ static bool serve_wants_read(const struct edge_conn *conn)
            conn->input.size - conn->start < EDGE_HEAD_MAX + ahead + EDGE_INPUT_SLACK;
 }
 
-/* --- the end of input, and of patience */
-
-static void serve_end(struct edge_conn *conn)
-{
-    const struct edge_transfer *transfer = edge_transfer_reading(conn);
-
-    if (serve_is_held(conn) || (transfer && !(transfer->wants_body && http_conn(conn)->is_ended))) {
-        http_conn(conn)->is_ended = true; /* requests that have arrived are still answered */
-        return;
-    }
-    if (conn->phase == PHASE_BATCH) {
-        edge_batch_close(http_conn(conn)->batch);
-        return;
-    }
-    if (conn->phase == PHASE_BODY && !http_conn(conn)->is_discarding)
-        conn->ring.tail--; /* it will never be complete, so it is never answered */
-    edge_conn_close(conn);
-}
+/* --- deadlines */
 
 static uint64_t serve_received(const struct edge_conn *conn)
 {

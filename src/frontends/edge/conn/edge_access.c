@@ -59,12 +59,9 @@ bool edge_auth_permits(enum edge_scope scope, unsigned scopes, struct edge_fault
 
     if (scope == SCOPE_NONE || (scopes & needed[scope].bit))
         return true;
-    if (scopes != 0)
-        edge_fault_set(fault, PROBLEM_FORBIDDEN, "this token lacks the scope ", needed[scope].name,
-                       NULL);
-    else
-        edge_fault_set(fault, PROBLEM_UNAUTHENTICATED, "a valid token is required", NULL);
-    return false;
+    if (scopes == 0)
+        return edge_refuse(fault, PROBLEM_UNAUTHENTICATED, "a valid token is required");
+    return edge_refuse(fault, PROBLEM_FORBIDDEN, "this token lacks the scope ", needed[scope].name);
 }
 
 void edge_protect_locks(struct op *op)

@@ -161,16 +161,13 @@ static enum resp_verdict clients_show(struct resp_call *call, const struct clien
 {
     edge_buffer_auto text = {.max = EDGE_REPLY_MAX};
     struct edge_out out;
-    bool is_whole;
 
     edge_out_begin(&out, &text, 0);
     for (struct resp *resp = clients_next(call, wish, NULL); resp;
          resp = clients_next(call, wish, resp))
         clients_put(&out, resp, call->conn->now);
-    is_whole = edge_out_end(&out, 0);
-    if (is_whole)
-        resp_put_bulk(call->out, slice_of(text.data, text.size));
-    return is_whole ? RESP_DONE : resp_too_large(call);
+    return edge_out_end(&out, 0) ? resp_reply_bulk(call, buffer_slice(&text))
+                                 : resp_too_large(call);
 }
 
 static enum resp_verdict resp_client_info(struct resp_call *call)
@@ -207,6 +204,7 @@ static enum resp_verdict resp_clients_list(struct resp_call *call)
 static bool clients_option(struct resp_call *call, uint32_t at, struct clients_wish *wish)
 {
     struct slice word = call->args[at], value = call->args[at + 1];
+    char user[64];
     int64_t number;
 
     if (resp_is_word(word, "id")) {
@@ -220,14 +218,10 @@ static bool clients_option(struct resp_call *call, uint32_t at, struct clients_w
         wish->type = value;
         return clients_type_is_known(call, value);
     }
-    if (resp_is_word(word, "user") && resp_is_word(value, "default"))
-        return true;
-    if (resp_is_word(word, "user")) {
-        char user[64];
-
-        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "No such user '",
+    if (resp_is_word(word, "user"))
+        return resp_is_word(value, "default") ||
+               edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "No such user '",
                            edge_text_copy(user, sizeof user, value), "'");
-    }
     if (resp_is_word(word, "skipme") && (resp_is_word(value, "yes") || resp_is_word(value, "no")))
         wish->skips_me = resp_is_word(value, "yes");
     else if (resp_is_word(word, "addr"))

@@ -146,14 +146,6 @@ RESP_BUILD(resp_info_build)
                : RESP_DONE;
 }
 
-/* A line that is always the same, or one with a number. */
-static void info_put(struct edge_out *out, const char *name, uint64_t number)
-{
-    edge_put_text(out, name);
-    edge_put_number(out, number);
-    EDGE_PUT(out, "\r\n");
-}
-
 static void info_server(struct edge_out *out, const struct resp_call *call)
 {
     const struct edge *edge = call->conn->edge;
@@ -163,17 +155,14 @@ static void info_server(struct edge_out *out, const struct resp_call *call)
 
     (void)snprintf(run_id, sizeof run_id, "%016llx%024llx", (unsigned long long)config->id8,
                    (unsigned long long)edge->born_ms);
-    EDGE_PUT(out, "# Server\r\nredis_version:" REDIS_VERSION "\r\nredis_mode:");
-    edge_put_text(out, resp_is_cluster(edge) ? "cluster" : "standalone");
-    EDGE_PUT(out, "\r\nrun_id:");
-    edge_put_text(out, run_id);
-    EDGE_PUT(out, "\r\narch_bits:64\r\ngossamer_version:");
-    edge_put_text(out, config->version);
+    edge_put_texts(out, "# Server\r\nredis_version:" REDIS_VERSION "\r\nredis_mode:",
+                   resp_is_cluster(edge) ? "cluster" : "standalone", "\r\nrun_id:", run_id,
+                   "\r\narch_bits:64\r\ngossamer_version:", config->version, NULL);
     EDGE_PUT(out, "\r\ngossamer_peer:");
     edge_put_label(out, &config->name);
-    info_put(out, "\r\ntcp_port:", call->resp->base.local.port);
-    info_put(out, "uptime_in_seconds:", seconds);
-    info_put(out, "uptime_in_days:", seconds / 86400);
+    edge_put_number_header(out, "\r\ntcp_port:", call->resp->base.local.port);
+    edge_put_number_header(out, "uptime_in_seconds:", seconds);
+    edge_put_number_header(out, "uptime_in_days:", seconds / 86400);
     EDGE_PUT(out, "\r\n");
 }
 
@@ -189,11 +178,8 @@ static void info_put_bytes(struct edge_out *out, const char *name, uint64_t byte
     (void)snprintf(human, sizeof human, "%llu.%02u%c", (unsigned long long)hundredths / 100,
                    (unsigned)(hundredths % 100), "BKMGT"[unit]);
     edge_put_text(out, name);
-    info_put(out, ":", bytes);
-    edge_put_text(out, name);
-    EDGE_PUT(out, "_human:");
-    edge_put_text(out, human);
-    EDGE_PUT(out, "\r\n");
+    edge_put_number_header(out, ":", bytes);
+    edge_put_texts(out, name, "_human:", human, "\r\n", NULL);
 }
 
 /* Returns how much memory the peer has. */
@@ -226,15 +212,13 @@ static void info_memory(struct edge_out *out, const struct resp_call *call,
     }
     for (unsigned i = 0; i < RESP_SCRIPTS_MAX; i++)
         scripts += resp_peer(call->conn->edge)->shared.scripts[i].text != NULL;
-    info_put(out, "number_of_cached_scripts:", scripts);
+    edge_put_number_header(out, "number_of_cached_scripts:", scripts);
     if (result && result->status == STATUS_OK) {
         for (uint32_t i = 0; i < result->spaces.count; i++)
             if (slice_equal(result->spaces.items[i].name, resp_ns(call->resp)))
                 settings = result->spaces.items[i].full;
-        info_put(out, "maxmemory:", settings.quota);
-        EDGE_PUT(out, "maxmemory_policy:");
-        edge_put_text(out, policies[settings.eviction]);
-        EDGE_PUT(out, "\r\n");
+        edge_put_number_header(out, "maxmemory:", settings.quota);
+        edge_put_header(out, "maxmemory_policy:", slice_text(policies[settings.eviction]));
     }
     EDGE_PUT(out, "\r\n");
 }
@@ -269,10 +253,10 @@ static void info_clients(struct edge_out *out, const struct resp_call *call)
 {
     struct info_clients clients = info_count_clients(call);
 
-    info_put(out, "# Clients\r\nconnected_clients:", clients.connected);
-    info_put(out, "blocked_clients:", clients.blocked);
-    info_put(out, "pubsub_clients:", clients.subscribed);
-    info_put(out, "tracking_clients:", clients.tracking);
+    edge_put_number_header(out, "# Clients\r\nconnected_clients:", clients.connected);
+    edge_put_number_header(out, "blocked_clients:", clients.blocked);
+    edge_put_number_header(out, "pubsub_clients:", clients.subscribed);
+    edge_put_number_header(out, "tracking_clients:", clients.tracking);
     EDGE_PUT(out, "\r\n");
 }
 
@@ -285,20 +269,22 @@ static void info_stats(struct edge_out *out, const struct resp_call *call)
 
     for (size_t i = 0; i < RESP_COMMANDS_MAX + RESP_SUBCOMMANDS_MAX; i++)
         commands += stats->commands[i].received;
-    info_put(out, "# Stats\r\ntotal_connections_received:", stats->connections);
-    info_put(out, "total_commands_processed:", commands);
-    info_put(out, "instantaneous_ops_per_sec:",
-             age_s == 0   ? stats->in_last_second
-             : age_s == 1 ? stats->in_second
-                          : 0);
-    info_put(out, "expired_keys:", stats_metric(edge, METRIC_KEYS_EXPIRED) - stats->expired_base);
-    info_put(out, "evicted_keys:", stats_metric(edge, METRIC_KEYS_EVICTED) - stats->evicted_base);
-    info_put(out, "keyspace_hits:", stats->hits);
-    info_put(out, "keyspace_misses:", stats->misses);
-    info_put(out, "tracking_total_keys:", clients.tracked_keys);
-    info_put(out, "tracking_total_items:", clients.tracked_keys);
-    info_put(out, "tracking_total_prefixes:", clients.prefixes);
-    info_put(out, "total_error_replies:", stats->errors);
+    edge_put_number_header(out, "# Stats\r\ntotal_connections_received:", stats->connections);
+    edge_put_number_header(out, "total_commands_processed:", commands);
+    edge_put_number_header(out, "instantaneous_ops_per_sec:",
+                           age_s == 0   ? stats->in_last_second
+                           : age_s == 1 ? stats->in_second
+                                        : 0);
+    edge_put_number_header(
+        out, "expired_keys:", stats_metric(edge, METRIC_KEYS_EXPIRED) - stats->expired_base);
+    edge_put_number_header(
+        out, "evicted_keys:", stats_metric(edge, METRIC_KEYS_EVICTED) - stats->evicted_base);
+    edge_put_number_header(out, "keyspace_hits:", stats->hits);
+    edge_put_number_header(out, "keyspace_misses:", stats->misses);
+    edge_put_number_header(out, "tracking_total_keys:", clients.tracked_keys);
+    edge_put_number_header(out, "tracking_total_items:", clients.tracked_keys);
+    edge_put_number_header(out, "tracking_total_prefixes:", clients.prefixes);
+    edge_put_number_header(out, "total_error_replies:", stats->errors);
     EDGE_PUT(out, "\r\n");
 }
 
@@ -322,7 +308,7 @@ static void info_errors(struct edge_out *out, const struct resp_stats *stats)
          i++) {
         EDGE_PUT(out, "errorstat_");
         edge_put_text(out, stats->error_codes[i].code);
-        info_put(out, ":count=", stats->error_codes[i].count);
+        edge_put_number_header(out, ":count=", stats->error_codes[i].count);
     }
     EDGE_PUT(out, "\r\n");
 }
@@ -382,10 +368,10 @@ static void info_keyspace(struct edge_out *out, const struct edge_config *config
         edge_put_number(out, space->keys);
         EDGE_PUT(out, ",expires=");
         edge_put_number(out, count);
-        info_put(out, ",avg_ttl=",
-                 count > 0
-                     ? space->ttl_total_s / count * 1000 + space->ttl_total_s % count * 1000 / count
-                     : 0);
+        edge_put_number_header(out, ",avg_ttl=",
+                               count > 0 ? space->ttl_total_s / count * 1000 +
+                                               space->ttl_total_s % count * 1000 / count
+                                         : 0);
     }
     if (result->spaces.is_partial)
         EDGE_PUT(out, "# Incomplete because of too many namespaces; use DBSIZE\r\n");

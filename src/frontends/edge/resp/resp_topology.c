@@ -233,22 +233,20 @@ static void sentinel_sentinels(struct resp_call *call, const struct result *resu
 static void sentinel_quorum(struct resp_call *call, const struct result *result)
 {
     uint32_t alive = 0, known = 0;
+    bool has_quorum;
 
     for (uint32_t i = 0; result && i < result->view.member_count; i++) {
         alive += result->view.members[i].rank == RANK_ALIVE;
         known += result->view.members[i].rank != RANK_LEFT;
     }
-    if (2 * alive > known || !result)
-        EDGE_PUT(call->out, "+OK ");
-    else
-        EDGE_PUT(call->out, "-NOQUORUM ");
+    has_quorum = 2 * alive > known || !result;
+    edge_put_text(call->out, has_quorum ? "+OK " : "-NOQUORUM ");
     edge_put_number(call->out, alive > 0 ? alive : 1);
-    if (2 * alive > known || !result)
-        EDGE_PUT(call->out,
-                 " usable Sentinels. Quorum and failover authorization can be reached\r\n");
-    else
-        EDGE_PUT(call->out, " usable Sentinels. Not enough available Sentinels to reach the "
-                            "specified quorum for this master\r\n");
+    edge_put_text(call->out,
+                  has_quorum
+                      ? " usable Sentinels. Quorum and failover authorization can be reached\r\n"
+                      : " usable Sentinels. Not enough available Sentinels to reach the "
+                        "specified quorum for this master\r\n");
 }
 
 /* A subcommand of SENTINEL or CLUSTER. A table of them ends with an empty row. */
@@ -432,9 +430,7 @@ static void cluster_nodes(struct resp_call *call, const struct result *result)
 
     for (uint32_t i = 0; cluster_next(call, result, &i, &node);)
         size += cluster_line(call, &node, line);
-    EDGE_PUT(call->out, "$");
-    edge_put_number(call->out, size);
-    EDGE_PUT(call->out, "\r\n");
+    edge_put_number_header(call->out, "$", size);
     for (uint32_t i = 0; cluster_next(call, result, &i, &node);)
         edge_put(call->out, line, cluster_line(call, &node, line));
     EDGE_PUT(call->out, "\r\n");

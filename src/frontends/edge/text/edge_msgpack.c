@@ -165,19 +165,11 @@ static bool unpack_marked(struct unpacking *to, unsigned mark)
 
 static bool unpack_value(struct unpacking *to, unsigned mark)
 {
-    if (mark < 0x80)
-        edge_put_number(&to->out, mark);
-    else if (mark < 0x90)
-        return unpack_open(to, mark & 15, true);
-    else if (mark < 0xa0)
-        return unpack_open(to, mark & 15, false);
-    else if (mark < 0xc0)
-        return unpack_text(to, mark & 31);
-    else if (mark >= 0xe0)
+    if (mark < 0x80 || mark >= 0xe0)
         return unpack_signed(to, mark, 1);
-    else
-        return unpack_marked(to, mark);
-    return true;
+    if (mark < 0xa0)
+        return unpack_open(to, mark & 15, mark < 0x90);
+    return mark < 0xc0 ? unpack_text(to, mark & 31) : unpack_marked(to, mark);
 }
 
 /* Writes what stands before the next value, and tells whether it may be there. */

@@ -73,13 +73,9 @@ bool edge_is_utf8(struct slice text)
 bool edge_key_check(struct edge_fault *fault, struct slice key)
 {
     if (key.size == 0)
-        edge_fault_set(fault, PROBLEM_BAD_REQUEST, "the key is empty", NULL);
-    else if (key.size > KEY_SIZE_MAX)
-        edge_fault_set(fault, PROBLEM_URI_TOO_LONG, "a key may have at most 1024 bytes", NULL);
-    else if (!edge_is_utf8(key))
-        edge_fault_set(fault, PROBLEM_BAD_REQUEST,
-                       "a key must be valid UTF-8 without control characters", NULL);
-    else
-        return true;
-    return false;
+        return edge_refuse(fault, PROBLEM_BAD_REQUEST, "the key is empty");
+    if (key.size > KEY_SIZE_MAX)
+        return edge_refuse(fault, PROBLEM_URI_TOO_LONG, "a key may have at most 1024 bytes");
+    return edge_is_utf8(key) || edge_refuse(fault, PROBLEM_BAD_REQUEST,
+                                            "a key must be valid UTF-8 without control characters");
 }

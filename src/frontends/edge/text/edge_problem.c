@@ -81,7 +81,7 @@ enum edge_problem edge_problem_of(enum status status)
     return (enum edge_problem)problems[index];
 }
 
-static size_t edge_text_join(char *into, size_t size, va_list texts)
+static void edge_text_join(char *into, size_t size, va_list texts)
 {
     size_t at = 0;
 
@@ -89,7 +89,6 @@ static size_t edge_text_join(char *into, size_t size, va_list texts)
         for (; *text && at + 1 < size; text++)
             into[at++] = *text;
     into[at] = 0;
-    return at;
 }
 
 void edge_fault_set(struct edge_fault *fault, enum edge_problem problem, ...)
