@@ -516,6 +516,13 @@ static inline void resp_edit_ask(struct resp_call *call, struct slice steps)
 /* resp_command_ask does so with one command, kept in the slot's text. False: it does not fit. */
 bool resp_command_ask(struct resp_call *call, bool is_resp3, const struct slice *args,
                       uint32_t count);
+/* resp_sized_append appends size u16 | bytes. False: the buffer is full. */
+static inline bool resp_sized_append(struct buffer *to, struct slice bytes)
+{
+    const uint8_t size[2] = {(uint8_t)(bytes.size >> 8), (uint8_t)bytes.size};
+
+    return buffer_append(to, size, sizeof size) && buffer_append(to, bytes.data, bytes.size);
+}
 /* resp_txn_ask makes call->op a transaction of `parts`. */
 static inline void resp_txn_ask(struct resp_call *call, struct slice parts)
 {
@@ -754,6 +761,8 @@ struct resp_word {
 };
 /* resp_answer_word checks the client's subcommand against a table, and runs it. */
 enum resp_verdict resp_answer_word(struct resp_call *call, const struct resp_word *words);
+/* resp_wrong_arity makes the fault of the command, or of its subcommand unless that is empty. */
+enum resp_verdict resp_wrong_arity(struct resp_call *call, const char *subcommand);
 /* resp_too_large makes the fault of an answer above EDGE_REPLY_MAX. */
 enum resp_verdict resp_too_large(struct resp_call *call);
 

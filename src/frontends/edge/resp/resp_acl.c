@@ -27,8 +27,7 @@ static bool acl_is_in(const struct resp_command *command, size_t group)
 {
     if (acl_groups[group].group)
         return strcmp(command->group, acl_groups[group].group) == 0;
-    return command->width + (command->scope != SCOPE_NONE) > 0 &&
-           command->scope == (group == 0 ? SCOPE_READ : SCOPE_WRITE);
+    return command->scope == (group == 0 ? SCOPE_READ : SCOPE_WRITE);
 }
 
 /* CAT [category] */

@@ -84,9 +84,8 @@ RESP_RENDER(resp_any)
     if (call->slot->resp.number == 0)
         resp_put_null(call->out, call->resp);
     else
-        resp_put_bulk(
-            call->out,
-            keyname_key(slice_of(call->slot->base.text.data, call->slot->resp.size), buffer));
+        resp_put_bulk(call->out,
+                      keyname_key(slice_of(call->slot->base.text.data, work->size), buffer));
     return RESP_DONE;
 }
 
@@ -245,23 +244,20 @@ static bool transfer_put_part(struct resp_call *call, struct slice ns, struct ed
                               const struct slice *args, uint32_t count)
 {
     struct txn_part part = {.ns = ns, .type = UPDATE_EDIT};
-    struct buffer *text = &call->slot->base.text, steps;
+    edge_buffer_auto steps = {.max = VALUE_SIZE_MAX};
     bool is_good;
 
     if (!resp_key_name(call, args[1], &part.key))
         return false;
-    buffer_init(&steps, VALUE_SIZE_MAX);
     is_good = (condition.kind == 0 || edit_append(&steps, &condition)) &&
               redis_step_put(&steps, EDIT_CALL, false, args, count);
     if (count > 2 && slice_equal(args[2], slice_text("0"))) /* RESTORE applies the default TTL */
         is_good = is_good && redis_step_put(&steps, EDIT_CALL, false,
                                             (struct slice[]){slice_text("persist"), args[1]}, 2);
     part.then = slice_of(steps.data, steps.size);
-    is_good = is_good && txn_part_append(text, &part);
-    if (!is_good)
-        (void)resp_fault(call, PROBLEM_TOO_LARGE, "a value above 8 MiB cannot change its database");
-    buffer_close(&steps);
-    return is_good;
+    return (is_good && txn_part_append(&call->slot->base.text, &part)) ||
+           edge_refuse(call->fault, PROBLEM_TOO_LARGE,
+                       "a value above 8 MiB cannot change its database");
 }
 
 /* Takes the replies of DUMP and PEXPIRETIME, and prepares the transaction. */

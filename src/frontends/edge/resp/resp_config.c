@@ -74,9 +74,8 @@ static bool config_take(struct resp_call *call, struct slice name, struct slice 
     if (resp_is_word(name, CONFIG_MEMORY) || resp_is_word(name, CONFIG_POLICY)) {
         const char *wrong = config_take_quota(name, value, &wish->space);
 
-        if (wrong)
-            (void)resp_fault(call, PROBLEM_BAD_REQUEST, wrong);
-        return !wrong && resp_may_also(call, scope);
+        return wrong ? edge_refuse(call->fault, PROBLEM_BAD_REQUEST, wrong)
+                     : resp_may_also(call, scope);
     }
     if (scope == SCOPE_WRITE) {
         wish->sets_notify = true;
@@ -139,8 +138,7 @@ static enum resp_verdict config_set(struct resp_call *call)
     bool is_first = call->slot->resp.step == 0;
 
     if (call->count < 4 || call->count % 2 != 0)
-        return resp_fault(call, PROBLEM_BAD_REQUEST,
-                          "wrong number of arguments for 'config|set' command");
+        return resp_wrong_arity(call, "set");
     for (uint32_t i = 2; i < call->count; i += 2) {
         if (!config_take(call, call->args[i], call->args[i + 1], &wish))
             return RESP_FAULT;
@@ -199,7 +197,7 @@ static void config_put(struct resp_call *call, const struct space_settings *spac
     const struct edge *edge = call->conn->edge;
     uint32_t value_max =
         edge->config.resp_value_max ? edge->config.resp_value_max : edge->config.value_max;
-    char notify[NOTIFY_TEXT], numbers[3][EDGE_NUMBER_TEXT], slower[24];
+    char notify[NOTIFY_TEXT], numbers[4][EDGE_NUMBER_TEXT];
     const char *const rows[][2] = {
         {"appendonly", "no"},
         {"cluster-enabled", "no"},
@@ -209,12 +207,11 @@ static void config_put(struct resp_call *call, const struct space_settings *spac
         {CONFIG_EVENTS, resp_notify_text(*resp_peer(edge)->notify, notify)},
         {"proto-max-bulk-len", edge_text_number(numbers[1], value_max)},
         {"save", ""},
-        {CONFIG_SLOWER, slower},
+        {CONFIG_SLOWER, resp_number_text(numbers[3], resp_peer(edge)->slow_us)},
         {CONFIG_LENGTH, edge_text_number(numbers[2], resp_peer(edge)->slow_max)},
         {"timeout", "0"}};
     size_t count = 0;
 
-    (void)snprintf(slower, sizeof slower, "%lld", (long long)resp_peer(edge)->slow_us);
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         count += config_is_asked(call, rows[i][0]);
     resp_put_pairs(call->out, call->resp, count);
@@ -236,8 +233,7 @@ RESP_RENDER(resp_config)
     if (!resp_is_word(call->args[1], "get"))
         return resp_no_word(call);
     if (call->count < 3)
-        return resp_fault(call, PROBLEM_BAD_REQUEST,
-                          "wrong number of arguments for 'config|get' command");
+        return resp_wrong_arity(call, "get");
     if (result && result->status != STATUS_OK && result->status != STATUS_MISSING) {
         edge_fault_of_result(call->fault, result);
         return RESP_FAULT;

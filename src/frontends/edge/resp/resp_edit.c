@@ -7,10 +7,7 @@
 
 bool resp_is_ordered(const struct resp_call *call)
 {
-    const struct edge_config *config = &call->conn->edge->config;
-
-    return !call->slot->resp.is_typed && config->ordered &&
-           config->ordered(config->context, resp_ns(call->resp));
+    return !call->slot->resp.is_typed && edge_is_strong(call->conn->edge, resp_ns(call->resp));
 }
 
 /* A plain GET is a read like any other, and commands about several keys are made of parts. */
@@ -45,8 +42,7 @@ bool resp_lacks_key(struct resp_call *call)
 
     if (!is_help && (call->count > 2 || redis_key_at(call->args[0]) < call->count))
         return false;
-    (void)resp_fault(call, PROBLEM_BAD_REQUEST, "wrong number of arguments for '",
-                     call->command->name, is_help ? "|help" : "", "' command");
+    (void)resp_wrong_arity(call, is_help ? "help" : "");
     return true;
 }
 
@@ -95,7 +91,6 @@ RESP_BUILD(resp_edit)
  * command does what it does elsewhere. */
 RESP_RENDER(resp_edited)
 {
-    struct edit_answer answer;
     struct reader in;
 
     if (!result)
@@ -110,8 +105,7 @@ RESP_RENDER(resp_edited)
     if (result->status != STATUS_OK || result->value_count == 0)
         return resp_refused(call, result);
     in = reader_over(result->values[0].body);
-    answer = edit_take_answer(&in);
-    edge_put(call->out, answer.text.data, answer.text.size);
+    edge_put_slice(call->out, edit_take_answer(&in).text);
     return RESP_DONE;
 }
 

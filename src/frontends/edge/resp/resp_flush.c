@@ -51,8 +51,8 @@ struct resp_flush {
         char ns[NS_SIZE_MAX + 1];
         enum flush_pass pass;
     } databases[FLUSH_DATABASES];
-    char
-        strong[FLUSH_DATABASES * (NS_SIZE_MAX + 1) + 1]; /* the names to lock, each after a space */
+    /* The names to lock, each after a space. */
+    char strong[FLUSH_DATABASES * (NS_SIZE_MAX + 1) + 1];
 };
 
 static struct slice flush_ns(const struct resp_flush *flush)
@@ -146,8 +146,7 @@ static bool flush_open(struct resp_call *call, struct resp_flush *flush)
 
 static struct slice flush_name(const struct resp_call *call, size_t at)
 {
-    const struct buffer *text = &call->slot->base.text;
-    struct reader in = reader_over(slice_of(text->data, text->size));
+    struct reader in = reader_over(buffer_slice(&call->slot->base.text));
 
     in.at = at;
     return read_slice(&in, read_u16(&in));
@@ -182,11 +181,10 @@ static enum resp_verdict flush_page_hear(struct resp_call *call, const struct re
         work->number = result->list.is_truncated && result->list.item_count > 0;
         for (uint32_t i = 0; i < result->list.item_count; i++) {
             struct slice key = result->list.items[i].key;
-            uint8_t size[2] = {(uint8_t)(key.size >> 8), (uint8_t)key.size};
 
             if (file_key_is_setting(key))
                 continue; /* the bucket may have history (node_value_survives_erase) */
-            if (!buffer_append(text, size, 2) || !buffer_append(text, key.data, key.size))
+            if (!resp_sized_append(text, key))
                 return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
         }
     }

@@ -142,12 +142,11 @@ static bool group_put_part(const struct resp_call *call, uint32_t first, struct 
                             .key = blob_slice(group->entries[first].key),
                             .type = UPDATE_EDIT};
     edge_buffer_auto steps = {.max = VALUE_SIZE_MAX};
-    bool is_good;
 
-    is_good = group_put_steps(group, first, &steps);
-    part.then = slice_of(steps.data, steps.size);
-    is_good = is_good && txn_part_append(text, &part);
-    return is_good;
+    if (!group_put_steps(group, first, &steps))
+        return false;
+    part.then = buffer_slice(&steps);
+    return txn_part_append(text, &part);
 }
 
 enum resp_verdict resp_group_ask(struct resp_call *call)

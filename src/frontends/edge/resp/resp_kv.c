@@ -180,9 +180,8 @@ RESP_RENDER(resp_type)
 
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return resp_refused(call, result);
-    EDGE_PUT(call->out, "+");
-    edge_put_text(call->out, result->status == STATUS_MISSING ? "none" : resp_type_text(type));
-    EDGE_PUT(call->out, "\r\n");
+    edge_put_header(call->out, "+",
+                    slice_text(result->status == STATUS_MISSING ? "none" : resp_type_text(type)));
     return RESP_DONE;
 }
 
@@ -380,15 +379,10 @@ static bool modify_options(struct resp_call *call, const struct modify_rule *rul
 
 static bool modify_save(struct buffer *text, const struct modify_plan *plan)
 {
-    uint8_t sizes[2][2] = {{(uint8_t)(plan->context.size >> 8), (uint8_t)plan->context.size},
-                           {(uint8_t)(plan->meta.size >> 8), (uint8_t)plan->meta.size}};
-
     text->max = RESP_COMMAND_MAX;
     buffer_clear(text, RESP_COMMAND_MAX);
-    return buffer_append(text, plan, sizeof *plan) && buffer_append(text, sizes[0], 2) &&
-           buffer_append(text, plan->context.data, plan->context.size) &&
-           buffer_append(text, sizes[1], 2) &&
-           buffer_append(text, plan->meta.data, plan->meta.size) &&
+    return buffer_append(text, plan, sizeof *plan) && resp_sized_append(text, plan->context) &&
+           resp_sized_append(text, plan->meta) &&
            buffer_append(text, plan->body.data, plan->body.size);
 }
 

@@ -23,12 +23,6 @@ RESP_BUILD(resp_page)
 typedef bool page_element(struct edge_out *out, const struct result_element *elements,
                           uint32_t left);
 
-/* Returns whether a page of a collection shows that the collection is empty. */
-static bool resp_is_hollow(const struct result *page)
-{
-    return (page->types & RESP_COLLECTIONS) && page->element_count == 0 && !page->has_more_elements;
-}
-
 /* Takes in one page. DONE: it was the last. */
 static enum resp_verdict page_take(struct resp_call *call, const struct result *result,
                                    enum value_type type, page_element *put)
@@ -43,8 +37,9 @@ static enum resp_verdict page_take(struct resp_call *call, const struct result *
         return RESP_DONE;
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    if (resp_is_hollow(result))
-        return RESP_DONE;
+    if ((result->types & RESP_COLLECTIONS) && result->element_count == 0 &&
+        !result->has_more_elements)
+        return RESP_DONE; /* the collection is empty */
     if (result->types != 1u << type)
         return resp_other_type(call, result);
     text->size = work->size;
@@ -83,12 +78,10 @@ RESP_RENDER(resp_members)
 
     if (verdict != RESP_DONE)
         return verdict;
-    if (call->command->name[1] == 'c') {
-        resp_put_number(call->out, work->number);
-    } else {
-        resp_put_members(call->out, call->resp, (size_t)work->number);
-        edge_put(call->out, call->slot->base.text.data, work->size);
-    }
+    if (call->command->name[1] == 'c')
+        return resp_reply_number(call, work->number);
+    resp_put_members(call->out, call->resp, (size_t)work->number);
+    edge_put(call->out, call->slot->base.text.data, work->size);
     return RESP_DONE;
 }
 

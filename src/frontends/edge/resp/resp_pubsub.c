@@ -301,10 +301,7 @@ RESP_BUILD(resp_pubsub_build)
                             .channels.names = names};
     if (!word->is_counted && call->count == 3)
         call->op->channels.pattern = call->args[2];
-    return call->op->channels.pattern.size <= KEY_SIZE_MAX ||
-                   pubsub_name(call, call->args[2], LISTEN_PATTERN)
-               ? RESP_OP
-               : RESP_FAULT;
+    return pubsub_name(call, call->op->channels.pattern, LISTEN_PATTERN) ? RESP_OP : RESP_FAULT;
 }
 
 RESP_RENDER(resp_pubsub)

@@ -1,12 +1,9 @@
 /* resp_put.c: replies to Redis clients, in the older form of the protocol and the newer one. */
 #include "resp.h"
 
-#define PUT_HEAD(out, mark, count)                                                                 \
-    (EDGE_PUT(out, mark), edge_put_number(out, count), EDGE_PUT(out, "\r\n"))
-
 void resp_put_bulk(struct edge_out *out, struct slice bytes)
 {
-    PUT_HEAD(out, "$", bytes.size);
+    edge_put_number_header(out, "$", bytes.size);
     edge_put_slice(out, bytes);
     EDGE_PUT(out, "\r\n");
 }
@@ -18,11 +15,10 @@ void resp_put_text(struct edge_out *out, const char *text)
 
 void resp_put_number(struct edge_out *out, int64_t number)
 {
-    EDGE_PUT(out, ":");
     if (number < 0)
-        EDGE_PUT(out, "-");
-    edge_put_number(out, number < 0 ? 0 - (uint64_t)number : (uint64_t)number);
-    EDGE_PUT(out, "\r\n");
+        edge_put_number_header(out, ":-", 0 - (uint64_t)number);
+    else
+        edge_put_number_header(out, ":", (uint64_t)number);
 }
 
 void resp_put_field(struct edge_out *out, const char *name, struct slice bytes)
@@ -56,23 +52,23 @@ void resp_put_null(struct edge_out *out, const struct resp *resp)
 
 void resp_put_count(struct edge_out *out, size_t count)
 {
-    PUT_HEAD(out, "*", count);
+    edge_put_number_header(out, "*", count);
 }
 
 void resp_put_pairs(struct edge_out *out, const struct resp *resp, size_t count)
 {
     if (resp->is_resp3)
-        PUT_HEAD(out, "%", count);
+        edge_put_number_header(out, "%", count);
     else
-        PUT_HEAD(out, "*", 2 * count);
+        edge_put_number_header(out, "*", 2 * count);
 }
 
 void resp_put_members(struct edge_out *out, const struct resp *resp, size_t count)
 {
     if (resp->is_resp3)
-        PUT_HEAD(out, "~", count);
+        edge_put_number_header(out, "~", count);
     else
-        PUT_HEAD(out, "*", count);
+        edge_put_number_header(out, "*", count);
 }
 
 /* --- errors: the first word is for programs */

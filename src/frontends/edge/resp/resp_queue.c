@@ -45,19 +45,19 @@ void resp_forget_all(struct resp *resp)
 {
     struct resp_queue *queue = resp->queue;
 
-    for (uint32_t i = 0; queue && i < queue->count; i++) {
+    resp->multi = MULTI_NONE;
+    if (!queue)
+        return;
+    for (uint32_t i = 0; i < queue->count; i++) {
         blob_drop(&queue->keys[i].name);
         buffer_close(&queue->keys[i].steps);
     }
-    if (queue) {
-        buffer_close(&queue->commands);
-        buffer_close(&queue->words);
-        free(queue->args);
-        free(queue->keys);
-    }
+    buffer_close(&queue->commands);
+    buffer_close(&queue->words);
+    free(queue->args);
+    free(queue->keys);
     free(queue);
     resp->queue = NULL;
-    resp->multi = MULTI_NONE;
 }
 
 size_t resp_queue_held(const struct resp *resp)
@@ -77,16 +77,10 @@ static struct slice queue_name(const struct queue_key *key)
     return slice_of(key->name->data + key->ns_size, key->name->size - key->ns_size);
 }
 
-static void queue_init(struct resp_queue *queue)
-{
-    buffer_init(&queue->commands, VALUE_SIZE_MAX);
-    buffer_init(&queue->words, VALUE_SIZE_MAX);
-}
-
 static struct resp_queue *queue_open(struct resp_call *call)
 {
     if (!call->resp->queue && (call->resp->queue = calloc(1, sizeof(struct resp_queue))))
-        queue_init(call->resp->queue);
+        call->resp->queue->commands.max = call->resp->queue->words.max = VALUE_SIZE_MAX;
     if (!call->resp->queue)
         (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     return call->resp->queue;
@@ -123,12 +117,12 @@ static struct queue_key *queue_key(struct resp_call *call, struct slice name)
 {
     struct slice ns = resp_ns(call->resp);
     struct resp_queue *queue = queue_open(call);
-    uint16_t *chain =
-        queue ? &queue->chains[hash_xxh64(0, name.data, name.size) % QUEUE_CHAINS] : NULL;
+    uint16_t *chain;
     struct queue_key *key;
 
     if (!queue)
         return NULL;
+    chain = &queue->chains[hash_xxh64(0, name.data, name.size) % QUEUE_CHAINS];
     for (uint16_t at = *chain; at > 0; at = key->next) {
         key = &queue->keys[at - 1];
         if (slice_equal(queue_name(key), name) && slice_equal(queue_ns(key), ns))
@@ -471,13 +465,10 @@ void resp_queue_say(struct resp_call *call)
         bool is_whole = read_u8(&in);
         enum resp_join join = (enum resp_join)read_u8(&in);
         uint16_t parts = read_u16(&in);
-        struct slice reply;
 
-        if (is_whole) {
-            reply = queue_answer(queue, &in);
-            edge_put(call->out, reply.data, reply.size);
-        } else {
+        if (is_whole)
+            edge_put_slice(call->out, queue_answer(queue, &in));
+        else
             queue_say_parts(call, join, parts, &in);
-        }
     }
 }

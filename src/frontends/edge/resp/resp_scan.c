@@ -20,6 +20,13 @@ static struct slice scan_prefix(struct slice pattern)
     return slice_of(pattern.data, size);
 }
 
+static void scan_put(struct edge_out *out, struct slice name)
+{
+    uint8_t room[KEY_SIZE_MAX];
+
+    resp_put_bulk(out, keyname_key(name, room));
+}
+
 /* --- SCAN cursor [MATCH pattern] [COUNT count] [TYPE type], KEYS pattern */
 
 /* --- which of Redis' types keys have, for SCAN with TYPE. The index of keys knows that
@@ -43,15 +50,15 @@ static bool kind_add(struct resp_call *call, struct slice name)
     const struct slice args[] = {slice_text("type"), keyname_key(name, key)};
     struct txn_part part = {.ns = resp_ns(call->resp), .key = name, .type = UPDATE_EDIT};
     edge_buffer_auto steps = {.max = 2 * KEY_SIZE_MAX};
-    bool is_good;
 
-    is_good = redis_step_put(&steps, EDIT_CALL, false, args, 2);
-    part.then = slice_of(steps.data, steps.size);
-    is_good = is_good && txn_part_append(&call->slot->base.text, &part);
-    return is_good;
+    if (!redis_step_put(&steps, EDIT_CALL, false, args, 2))
+        return false;
+    part.then = buffer_slice(&steps);
+    return txn_part_append(&call->slot->base.text, &part);
 }
 
-static struct slice kind_questions(const struct resp_call *call)
+/* Returns what follows the part of the reply that has been gathered in the slot's text. */
+static struct slice scan_tail(const struct resp_call *call)
 {
     const struct buffer *text = &call->slot->base.text;
     size_t size = call->slot->resp.size;
@@ -63,7 +70,7 @@ static struct slice kind_questions(const struct resp_call *call)
 static bool kind_hear(const struct resp_call *call, const struct result *result, struct slice type,
                       struct edge_out *out)
 {
-    struct reader in = reader_over(kind_questions(call));
+    struct reader in = reader_over(scan_tail(call));
     struct txn_reply told;
     struct txn_part part;
 
@@ -72,12 +79,11 @@ static bool kind_hear(const struct resp_call *call, const struct result *result,
     while (txn_part_take(&in, &part)) {
         struct reader answers = reader_over(txn_answer_take(&told));
         struct slice reply = edit_take_answer(&answers).text; /* +list CR LF */
-        uint8_t room[KEY_SIZE_MAX];
 
         if (reply.size != type.size + 3 ||
             strncasecmp((const char *)reply.data + 1, (const char *)type.data, type.size) != 0)
             continue;
-        resp_put_bulk(out, keyname_key(part.key, room));
+        scan_put(out, part.key);
         call->slot->resp.last++;
     }
     return true;
@@ -130,13 +136,6 @@ static bool scan_wants(const struct scan_wish *wish, const struct glob *pattern,
     return !item->value.is_tombstone &&
            (!wish->type.size || resp_is_word(wish->type, resp_type_text(item->value.type))) &&
            scan_fits(pattern, item->key);
-}
-
-static void scan_put(struct edge_out *out, struct slice name)
-{
-    uint8_t room[KEY_SIZE_MAX];
-
-    resp_put_bulk(out, keyname_key(name, room));
 }
 
 /* Makes call->op a page of the keys that can match. */
@@ -195,7 +194,7 @@ RESP_BUILD(resp_scan)
         return RESP_OP;
     if (call->slot->base.text.size <= work->size)
         return RESP_DONE;
-    resp_txn_ask(call, kind_questions(call));
+    resp_txn_ask(call, scan_tail(call));
     return RESP_OP;
 }
 
@@ -266,10 +265,7 @@ RESP_RENDER(resp_scanned)
 /* Where the next page of a walk begins stands behind what is gathered of its answer. */
 static struct slice scan_after(const struct resp_call *call)
 {
-    const struct buffer *text = &call->slot->base.text;
-    size_t size = call->slot->resp.size;
-
-    return call->slot->resp.step > 0 ? slice_of(text->data + size, text->size - size) : SLICE_NONE;
+    return call->slot->resp.step > 0 ? scan_tail(call) : SLICE_NONE;
 }
 
 static enum resp_verdict scan_onward(struct resp_call *call, const struct result *result)

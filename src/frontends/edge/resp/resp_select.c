@@ -6,7 +6,6 @@
  *
  * Nothing is carried out before that is decided: it would be a value that commands of one order
  * then find, or lose. There is none behind the last one: it would stay without an order. */
-#include "resp.h"
 #include "resp_track.h"
 
 /* "0" is the configured namespace, "3" is "db3", anything else a name. */
@@ -16,7 +15,7 @@ static struct slice select_name(const struct resp_call *call, char text[NS_SIZE_
     bool is_number = name.size > 0 && name.size < NS_SIZE_MAX - 2;
 
     for (size_t i = 0; i < name.size; i++)
-        is_number = is_number && name.data[i] >= '0' && name.data[i] <= '9';
+        is_number = is_number && text_is_digit(name.data[i]);
     if (resp_is_word(name, "0"))
         return slice_text(call->conn->edge->config.resp_ns);
     if (!is_number)

@@ -14,6 +14,12 @@ static enum resp_verdict self_help(struct resp_call *call, const char *name)
     return RESP_DONE;
 }
 
+enum resp_verdict resp_wrong_arity(struct resp_call *call, const char *subcommand)
+{
+    return resp_fault(call, PROBLEM_BAD_REQUEST, "wrong number of arguments for '",
+                      call->command->name, subcommand[0] ? "|" : "", subcommand, "' command");
+}
+
 enum resp_verdict resp_no_word(struct resp_call *call)
 {
     char text[64], name[16];
@@ -22,11 +28,8 @@ enum resp_verdict resp_no_word(struct resp_call *call)
     for (const char *c = call->command->name; *c && size + 1 < sizeof name; c++)
         name[size++] = (char)(*c & ~0x20);
     name[size] = 0;
-    if (call->count == 2 && resp_is_word(call->args[1], "help"))
-        return self_help(call, name);
     if (resp_is_word(call->args[1], "help"))
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "wrong number of arguments for '",
-                          call->command->name, "|help' command");
+        return call->count == 2 ? self_help(call, name) : resp_wrong_arity(call, "help");
     edge_text_copy(text, sizeof text, call->args[1]);
     return resp_fault(call, PROBLEM_BAD_REQUEST, "unknown subcommand '", text, "'. Try ", name,
                       " HELP.");
@@ -41,8 +44,7 @@ enum resp_verdict resp_answer_word(struct resp_call *call, const struct resp_wor
     if (!row->word)
         return resp_no_word(call);
     if (call->count < row->least || call->count > row->most)
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "wrong number of arguments for '",
-                          call->command->name, "|", row->word, "' command");
+        return resp_wrong_arity(call, row->word);
     return row->answer(call);
 }
 
@@ -52,8 +54,7 @@ RESP_RENDER(resp_ping)
 {
     (void)result;
     if (call->count > 2)
-        return resp_fault(call, PROBLEM_BAD_REQUEST,
-                          "wrong number of arguments for 'ping' command");
+        return resp_wrong_arity(call, "");
     if (resp_listens(call->resp)) {
         EDGE_PUT(call->out, "*2\r\n$4\r\npong\r\n");
         resp_put_bulk(call->out, call->count == 2 ? call->args[1] : SLICE_NONE);

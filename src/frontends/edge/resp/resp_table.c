@@ -1,7 +1,5 @@
 /* resp_table.c: the front end's command table, generated from proto/redis_commands.def. This file
  * looks commands up, counts them for /metrics and describes them for COMMAND. */
-#include <strings.h>
-
 #include "glob.h"
 #include "resp.h"
 #include "redis.h"
@@ -260,14 +258,9 @@ static void table_put_docs(struct resp_call *call, const struct resp_command *co
     resp_put_text(call->out, command->name);
     resp_put_pairs(call->out, call->resp, 3);
     resp_put_text(call->out, "summary");
-    EDGE_PUT(call->out, "$");
-    edge_put_number(call->out,
-                    strlen(command->summary) + strlen(between) + strlen(command->difference));
-    EDGE_PUT(call->out, "\r\n");
-    edge_put_text(call->out, command->summary);
-    edge_put_text(call->out, between);
-    edge_put_text(call->out, command->difference);
-    EDGE_PUT(call->out, "\r\n");
+    edge_put_number_header(
+        call->out, "$", strlen(command->summary) + strlen(between) + strlen(command->difference));
+    edge_put_texts(call->out, command->summary, between, command->difference, "\r\n", NULL);
     resp_put_field(call->out, "since", slice_text("1.0.0"));
     resp_put_field(call->out, "group", slice_text(command->group));
 }
@@ -356,18 +349,17 @@ static enum resp_verdict table_list(struct resp_call *call)
 RESP_RENDER(resp_commands)
 {
     (void)result;
-    if (call->count == 1 || resp_is_word(call->args[1], "info")) {
+    if (call->count == 1 || resp_is_word(call->args[1], "info"))
         table_infos(call);
-    } else if (resp_is_word(call->args[1], "list")) {
+    else if (resp_is_word(call->args[1], "list"))
         return table_list(call);
-    } else if (resp_is_word(call->args[1], "getkeys") && call->count > 2) {
+    else if (resp_is_word(call->args[1], "getkeys") && call->count > 2)
         return table_get_keys(call);
-    } else if (resp_is_word(call->args[1], "count")) {
+    else if (resp_is_word(call->args[1], "count"))
         resp_put_number(call->out, RESP_COMMAND_COUNT);
-    } else if (resp_is_word(call->args[1], "docs")) {
+    else if (resp_is_word(call->args[1], "docs"))
         table_docs(call);
-    } else {
+    else
         return resp_no_word(call);
-    }
     return RESP_DONE;
 }

@@ -79,12 +79,10 @@ static void sentinel_put(struct resp_call *call, unsigned who,
         count += (sentinel_fields[i].who & who) != 0;
     resp_put_pairs(call->out, call->resp, count);
     for (const struct sentinel_field *field = sentinel_fields;
-         field < sentinel_fields + SENTINEL_FIELDS; field++) {
-        if (!(field->who & who))
-            continue;
-        resp_put_field(call->out, field->name,
-                       field->text ? slice_text(field->text) : values[field->value]);
-    }
+         field < sentinel_fields + SENTINEL_FIELDS; field++)
+        if (field->who & who)
+            resp_put_field(call->out, field->name,
+                           field->text ? slice_text(field->text) : values[field->value]);
 }
 
 /* --- addresses */
@@ -278,8 +276,7 @@ RESP_BUILD(resp_sentinel_build)
     if (!word)
         return RESP_DONE;
     if (call->count != word->count)
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "wrong number of arguments for 'sentinel|",
-                          word->word, "' command");
+        return resp_wrong_arity(call, word->word);
     if (call->resp->base.local.family == 0)
         return resp_fault(
             call, PROBLEM_BAD_REQUEST,
@@ -528,8 +525,7 @@ RESP_BUILD(resp_cluster_build)
     if (!word)
         return RESP_DONE;
     if (call->count != word->count)
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "wrong number of arguments for 'cluster|",
-                          word->word, "' command");
+        return resp_wrong_arity(call, word->word);
     if (cluster_is_hidden(call) || word->answer == cluster_key_slot ||
         word->answer == cluster_my_id)
         return RESP_DONE;

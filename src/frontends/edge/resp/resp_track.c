@@ -64,19 +64,6 @@ static bool track_grow(struct resp_track *track)
     return true;
 }
 
-static void track_note(struct resp_track *track, uint64_t hash)
-{
-    uint32_t at;
-
-    if (2 * track->count >= track->room && !track_grow(track)) {
-        track->is_full = true;
-        return;
-    }
-    at = track_place(track, hash);
-    track->count += track->hashes[at] == 0;
-    track->hashes[at] = hash;
-}
-
 /* Those behind it that would not be found any more move up. False: it was not there. */
 static bool track_forget(struct resp_track *track, uint64_t hash)
 {
@@ -100,14 +87,21 @@ static bool track_forget(struct resp_track *track, uint64_t hash)
 void resp_track_key(struct resp_call *call, struct slice name)
 {
     struct resp_track *track = call->resp->track;
+    uint64_t hash;
+    uint32_t at;
 
     if (!call->slot->is_tracked || !track || track->is_full)
         return;
     if (2 * track->count >= track->room &&
-        !edge_budget_keeps(call->conn, resp_track_held(call->resp), track->room * 8))
+        (!edge_budget_keeps(call->conn, resp_track_held(call->resp), track->room * 8) ||
+         !track_grow(track))) {
         track->is_full = true;
-    else
-        track_note(track, track_hash(name));
+        return;
+    }
+    hash = track_hash(name);
+    at = track_place(track, hash);
+    track->count += track->hashes[at] == 0;
+    track->hashes[at] = hash;
 }
 
 static void track_arguments(struct resp_call *call, uint32_t from, uint32_t end)
@@ -260,7 +254,6 @@ static bool track_wants(struct resp_track *track, struct slice name)
 void resp_track_hear(struct edge_conn *conn, struct slice name)
 {
     struct resp_track *track = resp_of(conn)->track;
-    uint8_t size[2];
 
     if (!track || (name.size > 0 && !track_wants(track, name) && !track->is_full) ||
         (name.size == 0 && track->count == 0 && !track->is_full && !(track->modes & TRACK_ALL)))
@@ -269,10 +262,7 @@ void resp_track_hear(struct edge_conn *conn, struct slice name)
         name = SLICE_NONE;
     if (name.size == 0) /* this replaces all others */
         track->late.size = 0;
-    size[0] = (uint8_t)(name.size >> 8);
-    size[1] = (uint8_t)name.size;
-    if (!buffer_append(&track->late, size, sizeof size) ||
-        !buffer_append(&track->late, name.data, name.size))
+    if (!resp_sized_append(&track->late, name))
         edge_conn_abort(conn); /* rather than that it goes by what is old */
 }
 
@@ -375,7 +365,7 @@ static bool track_add_prefix(struct resp_call *call, struct buffer *prefixes, st
 {
     struct reader in = reader_over(slice_of(prefixes->data, prefixes->size));
     struct slice name = SLICE_NONE;
-    uint8_t size[2], key[KEY_SIZE_MAX];
+    uint8_t key[KEY_SIZE_MAX];
     char texts[2][64];
 
     if (prefix.size > 0 && !resp_key_name(call, prefix, &name))
@@ -399,10 +389,8 @@ static bool track_add_prefix(struct resp_call *call, struct buffer *prefixes, st
                                "'. The prefixes of one client must not overlap.");
         }
     }
-    size[0] = (uint8_t)(name.size >> 8);
-    size[1] = (uint8_t)name.size;
-    return (buffer_append(prefixes, size, 2) && buffer_append(prefixes, name.data, name.size)) ||
-           resp_fault(call, PROBLEM_OVERLOADED, "no memory") == RESP_DONE;
+    return resp_sized_append(prefixes, name) ||
+           edge_refuse(call->fault, PROBLEM_OVERLOADED, "no memory");
 }
 
 /* Reads the id of REDIRECT. Sending to a client with another token needs the admin scope. */
@@ -471,9 +459,7 @@ static bool track_is_sound(struct resp_call *call, const struct resp_track *trac
         why = "OPTIN and OPTOUT are not compatible with BCAST";
     else if ((changed & TRACK_ASKED) && (changed & TRACK_UNLESS))
         why = "You can't switch OPTIN/OPTOUT mode before disabling tracking for this client";
-    if (why)
-        (void)resp_fault(call, PROBLEM_BAD_REQUEST, why);
-    return !why;
+    return !why || edge_refuse(call->fault, PROBLEM_BAD_REQUEST, why);
 }
 
 /* Turns tracking on or changes its options. The keys and prefixes so far remain tracked, and an

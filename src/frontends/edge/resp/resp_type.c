@@ -65,13 +65,9 @@ RESP_BUILD(resp_hll_add)
     text->max = RESP_COMMAND_MAX;
     text->size = 0;
     for (uint32_t i = 2; i < call->count; i++) {
-        struct slice element = call->args[i];
-        uint8_t size[2] = {(uint8_t)(element.size >> 8), (uint8_t)element.size};
-
-        if (!resp_name(call, element))
+        if (!resp_name(call, call->args[i]))
             return RESP_FAULT;
-        if (!buffer_append(text, size, sizeof size) ||
-            !buffer_append(text, element.data, element.size))
+        if (!resp_sized_append(text, call->args[i]))
             return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     }
     call->op->kind = OP_UPDATE;

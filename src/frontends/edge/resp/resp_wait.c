@@ -34,7 +34,6 @@ static bool wait_is_move(const struct resp_command *command)
 
 bool resp_wait_read(struct resp_call *call, struct resp_run *run)
 {
-    static const char *const first[] = {"blmpop", "bzmpop"};
     static const char *const last[] = {"blpop",      "brpop",    "blmove",
                                        "brpoplpush", "bzpopmin", "bzpopmax"};
     const char *name = call->command->name;
@@ -47,8 +46,8 @@ bool resp_wait_read(struct resp_call *call, struct resp_run *run)
     }
     for (size_t i = 0; i < sizeof last / sizeof last[0]; i++)
         at = strcmp(name, last[i]) == 0 ? call->count - 1 : at;
-    for (size_t i = 0; i < sizeof first / sizeof first[0]; i++)
-        at = strcmp(name, first[i]) == 0 ? 1 : at;
+    if (strcmp(name, "blmpop") == 0 || strcmp(name, "bzmpop") == 0)
+        at = 1;
     if (at == 0)
         return true;
     if (!resp_seconds(call->args[at], &us))
