@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "blob.h"
-#include "hash.h"
 #include "proxy_private.h"
 
 #define PANIC 50u /* per cent */
