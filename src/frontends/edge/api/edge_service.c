@@ -4,8 +4,6 @@
  * the one of this peer is meant, or that of ?peer=. */
 #include "edge_service.h"
 
-#include "hash.h"
-
 static const char *const check_kinds[] = {"", "ttl", "tcp", "http", "grpc"};
 
 /* --- which one is meant */

@@ -94,7 +94,7 @@ void resp_args(struct resp_call *call)
     struct edge *edge = call->conn->edge;
     const struct resp_slot *slot = call->slot,
                            *all = resp_slot_at(&call->conn->ring, call->number - slot->part);
-    struct reader in = reader_over(slice_of(all->base.body.data, all->base.body.size));
+    struct reader in = reader_over(buffer_slice(&all->base.body));
 
     if (all->resp.count == 0) {
         resp_args_again(call);
@@ -112,7 +112,7 @@ void resp_args(struct resp_call *call)
 /* Where the arguments stand that come behind `count` others. */
 static size_t args_behind(const struct resp_slot *all, size_t at, uint32_t count)
 {
-    struct reader in = reader_over(slice_of(all->base.body.data, all->base.body.size));
+    struct reader in = reader_over(buffer_slice(&all->base.body));
 
     in.at = at;
     for (uint32_t i = 0; i < count; i++)

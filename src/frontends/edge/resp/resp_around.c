@@ -34,7 +34,7 @@ RESP_BUILD(resp_any_build)
     call->op->list.is_snapshot = work->last == ANY_SNAPSHOT;
     call->op->list.marks_empty = !resp_is_ordered(call);
     if (work->last == ANY_AFTER || work->last == ANY_ONWARD)
-        call->op->list.after = slice_of(position->data, position->size);
+        call->op->list.after = buffer_slice(position);
     return RESP_OP;
 }
 
@@ -226,7 +226,7 @@ RESP_BUILD(resp_transfer)
                           "' needs conflict=strong in both databases. With resp.conflict=strong, "
                           "SELECT creates a database");
     if (call->slot->resp.step % 2 == 1) {
-        resp_txn_ask(call, slice_of(text->data, text->size));
+        resp_txn_ask(call, buffer_slice(text));
         return RESP_OP;
     }
     resp_steps_clear(text);
@@ -235,7 +235,7 @@ RESP_BUILD(resp_transfer)
     if (!redis_step_put(text, EDIT_CALL, false, dump, 2) ||
         !redis_step_put(text, EDIT_CALL, false, expiry, 2))
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    resp_edit_ask(call, slice_of(text->data, text->size));
+    resp_edit_ask(call, buffer_slice(text));
     return RESP_OP;
 }
 
@@ -254,7 +254,7 @@ static bool transfer_put_part(struct resp_call *call, struct slice ns, struct ed
     if (count > 2 && slice_equal(args[2], slice_text("0"))) /* RESTORE applies the default TTL */
         is_good = is_good && redis_step_put(&steps, EDIT_CALL, false,
                                             (struct slice[]){slice_text("persist"), args[1]}, 2);
-    part.then = slice_of(steps.data, steps.size);
+    part.then = buffer_slice(&steps);
     return (is_good && txn_part_append(&call->slot->base.text, &part)) ||
            edge_refuse(call->fault, PROBLEM_TOO_LARGE,
                        "a value above 8 MiB cannot change its database");

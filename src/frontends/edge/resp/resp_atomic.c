@@ -15,7 +15,6 @@
  * read that is too large for a transaction gives such keys a revision, as WATCH does. */
 #include <stdlib.h>
 
-#include "redis.h"
 #include "resp.h"
 #include "txn.h"
 

@@ -243,11 +243,9 @@ static bool batch_reply_local(struct resp_call *call, struct slice answers)
 
 RESP_BUILD(resp_batch_ask)
 {
-    const struct buffer *text = &call->slot->base.text;
-
     if (!call->resp->batch->is_local)
         return resp_group_ask(call);
-    resp_txn_ask(call, slice_of(text->data, text->size));
+    resp_txn_ask(call, buffer_slice(&call->slot->base.text));
     call->op->kv.txn.is_local = true;
     return RESP_OP;
 }

@@ -54,7 +54,7 @@ bool resp_command_ask(struct resp_call *call, bool is_resp3, const struct slice 
     resp_steps_clear(text);
     if (!redis_step_put(text, EDIT_CALL, is_resp3, args, count))
         return false;
-    resp_edit_ask(call, slice_of(text->data, text->size));
+    resp_edit_ask(call, buffer_slice(text));
     return true;
 }
 

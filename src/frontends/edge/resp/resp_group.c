@@ -168,10 +168,10 @@ enum resp_verdict resp_group_ask(struct resp_call *call)
                           "' is atomic and therefore limited to 8 MiB: split the command");
     call->op->ns = group->ns;
     if (group->keys == 1) {
-        resp_edit_ask(call, slice_of(text->data, text->size));
+        resp_edit_ask(call, buffer_slice(text));
         call->op->key = blob_slice(group->entries[0].key);
     } else {
-        resp_txn_ask(call, slice_of(text->data, text->size));
+        resp_txn_ask(call, buffer_slice(text));
         call->op->kv.txn.is_optional = call->resp->batch != NULL;
     }
     return RESP_OP;

@@ -414,7 +414,7 @@ RESP_RENDER(resp_info)
     if (result && result->status == STATUS_OK && info_has(call, "keyspace"))
         info_keyspace(&out, config, result);
     if (edge_out_end(&out, 0))
-        resp_put_bulk(call->out, slice_of(text.data, text.size));
+        resp_put_bulk(call->out, buffer_slice(&text));
     return !text.data && out.is_full ? resp_fault(call, PROBLEM_OVERLOADED, "no memory")
                                      : RESP_DONE;
 }

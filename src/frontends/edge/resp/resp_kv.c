@@ -388,7 +388,7 @@ static bool modify_save(struct buffer *text, const struct modify_plan *plan)
 
 static struct modify_plan modify_load(const struct buffer *text)
 {
-    struct reader in = reader_over(slice_of(text->data, text->size));
+    struct reader in = reader_over(buffer_slice(text));
     struct modify_plan plan;
 
     memcpy(&plan, read_slice(&in, sizeof plan).data, sizeof plan);

@@ -53,7 +53,7 @@ static bool parts_repeat(struct resp_call *call)
 static void parts_put_error(const struct resp_call *call, struct edge_out *out)
 {
     const struct slice not_stored = slice_text("-NOQUORUM not-stored");
-    struct slice error = slice_of(call->slot->base.text.data, call->slot->base.text.size);
+    struct slice error = buffer_slice(&call->slot->base.text);
     size_t from = 0;
 
     if (!call->resp->atomic.has_written || error.size < 2) {
@@ -83,7 +83,7 @@ static void parts_conclude(struct resp_call *call)
             const struct edge_slot *slot = edge_ring_at(ring, i);
             const struct buffer *text = i == call->number ? &slot->text : &slot->reply;
 
-            resp_stats_read(edge, call->command, slice_of(text->data, text->size));
+            resp_stats_read(edge, call->command, buffer_slice(text));
         }
     }
     if (call->slot->is_silent || call->resp->reply == REPLY_OFF)

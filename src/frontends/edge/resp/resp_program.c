@@ -316,7 +316,7 @@ static bool program_next_message(struct reader *in, struct program_record *recor
 
 static struct reader program_unpublished(const struct resp_program *program)
 {
-    struct reader in = reader_over(slice_of(program->reply.data, program->reply.size));
+    struct reader in = reader_over(buffer_slice(&program->reply));
 
     in.at = program->message_at;
     return in;
@@ -358,7 +358,7 @@ RESP_BUILD(resp_program_ask)
     }
     if (is_exec)
         call->resp->multi = MULTI_MADE;
-    resp_edit_ask(call, slice_of(text->data, text->size));
+    resp_edit_ask(call, buffer_slice(text));
     call->op->kv.update = UPDATE_PROGRAM;
     call->op->kv.is_multi_row = true;
     return RESP_OP;
@@ -570,7 +570,7 @@ RESP_RENDER(resp_program_done)
         in = program_unpublished(program);
         return program_next_message(&in, &record)
                    ? RESP_OP
-                   : program_put_replies(call, slice_of(program->reply.data, program->reply.size));
+                   : program_put_replies(call, buffer_slice(&program->reply));
     }
     if (result->status != STATUS_OK || result->value_count == 0)
         return program_failed(call, result);

@@ -131,7 +131,7 @@ static bool resp_notify_ask(struct resp_call *call, struct slice name, bool is_p
         return edge_refuse(call->fault, PROBLEM_OVERLOADED, "out of memory");
     call->op->subscribe.notify_mask = *resp_peer(call->conn->edge)->notify;
     call->op->ns = slice_text(call->conn->edge->config.resp_ns);
-    call->op->subscribe.databases = slice_of(list->data, list->size);
+    call->op->subscribe.databases = buffer_slice(list);
     return true;
 }
 

@@ -231,7 +231,7 @@ static struct slice queue_watched_alone(struct resp_queue *queue)
 bool resp_queue_input(struct resp_call *call, struct script_input *input)
 {
     struct resp_queue *queue = call->resp->queue;
-    struct reader in = reader_over(slice_of(queue->words.data, queue->words.size));
+    struct reader in = reader_over(buffer_slice(&queue->words));
     size_t count = 0, room = queue->words.size / REDIS_ARG_SIZE;
 
     free(queue->args);
@@ -257,7 +257,7 @@ bool resp_queue_read(struct resp_call *next, size_t *at)
 {
     const struct buffer *words = &next->resp->queue->words;
     struct resp_peer *peer = resp_peer(next->conn->edge);
-    struct reader in = reader_over(slice_of(words->data, words->size));
+    struct reader in = reader_over(buffer_slice(words));
     uint32_t count;
 
     if (*at == words->size)
@@ -274,8 +274,7 @@ bool resp_queue_read(struct resp_call *next, size_t *at)
 
 bool resp_queue_prepare(struct resp_call *call)
 {
-    const struct buffer *words = &call->resp->queue->words;
-    struct reader in = reader_over(slice_of(words->data, words->size));
+    struct reader in = reader_over(buffer_slice(&call->resp->queue->words));
 
     for (uint32_t index = 0; reader_left(&in) > 0; index++) {
         uint32_t count = read_u32(&in);
@@ -382,7 +381,7 @@ static bool queue_put(struct buffer *text, const struct queue_key *key)
     struct txn_part part = {.ns = queue_ns(key),
                             .key = queue_name(key),
                             .type = UPDATE_EDIT,
-                            .then = slice_of(key->steps.data, key->steps.size)};
+                            .then = buffer_slice(&key->steps)};
 
     return txn_part_append(text, &part);
 }
@@ -402,10 +401,10 @@ bool resp_queue_ask(struct resp_call *call)
     if (queue->count == 1) {
         call->op->ns = queue_ns(&queue->keys[0]);
         call->op->key = queue_name(&queue->keys[0]);
-        resp_edit_ask(call, slice_of(queue->keys[0].steps.data, queue->keys[0].steps.size));
+        resp_edit_ask(call, buffer_slice(&queue->keys[0].steps));
         return true;
     }
-    resp_txn_ask(call, slice_of(text->data, text->size));
+    resp_txn_ask(call, buffer_slice(text));
     return true;
 }
 
@@ -458,7 +457,7 @@ static void queue_say_parts(struct resp_call *call, enum resp_join join, uint32_
 void resp_queue_say(struct resp_call *call)
 {
     struct resp_queue *queue = call->resp->queue;
-    struct reader in = reader_over(slice_of(queue->commands.data, queue->commands.size));
+    struct reader in = reader_over(buffer_slice(&queue->commands));
 
     resp_put_count(call->out, queue->command_count);
     while (reader_left(&in) > 0) {

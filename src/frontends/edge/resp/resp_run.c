@@ -108,7 +108,7 @@ static struct slice run_say(struct resp_run *run, const char *text)
 {
     run->here.size = 0;
     (void)buffer_append(&run->here, text, strlen(text));
-    return slice_of(run->here.data, run->here.size);
+    return buffer_slice(&run->here);
 }
 
 /* The error that call->fault tells. */
@@ -121,7 +121,7 @@ static struct slice run_fault(const struct resp_call *call, struct resp_run *run
     edge_out_begin(&out, &run->here, EDGE_DETAIL_MAX);
     resp_put_fault(&out, call->fault, result);
     (void)edge_out_end(&out, 0);
-    return slice_of(run->here.data, run->here.size);
+    return buffer_slice(&run->here);
 }
 
 /* Answers a command that has no key, or returns none. */
@@ -143,7 +143,7 @@ static struct slice run_here(struct resp_call *here, struct resp_run *run)
         return run_fault(here, run, NULL);
     if (command->render != resp_select && command->render(here, NULL) != RESP_DONE)
         return SLICE_NONE;
-    return edge_out_end(&out, 0) ? slice_of(run->here.data, run->here.size) : SLICE_NONE;
+    return edge_out_end(&out, 0) ? buffer_slice(&run->here) : SLICE_NONE;
 }
 
 /* A random command is evaluated once for its reply and again at the commit, so it needs a seed. */
@@ -341,7 +341,7 @@ static enum resp_verdict run_commit(struct resp_call *call, struct resp_run *run
     if (!is_good)
         return resp_fault(call, PROBLEM_TOO_LARGE, "the script changes more than 8 MiB");
     call->op->key = run->key_count == 1 ? blob_slice(run->keys[0].name) : SLICE_NONE;
-    resp_edit_ask(call, slice_of(text->data, text->size));
+    resp_edit_ask(call, buffer_slice(text));
     call->op->kv.update = run->key_count == 1 ? UPDATE_EDIT : UPDATE_TXN;
     call->op->kv.is_multi_row = run->key_count > 1;
     return RESP_OP;
@@ -408,7 +408,7 @@ static enum resp_verdict run_ask(struct resp_call *call, struct resp_run *run)
     call->op->key = blob_slice(key->name);
     if (!resp_run_put_question(run, key, text))
         return resp_fault(call, PROBLEM_TOO_LARGE, "the script changes more than 8 MiB");
-    resp_edit_ask(call, slice_of(text->data, text->size));
+    resp_edit_ask(call, buffer_slice(text));
     return RESP_OP;
 }
 

@@ -58,7 +58,7 @@ bool resp_run_put_part(struct resp_call *call, const struct resp_run *run,
     edge_buffer_auto steps = {.max = VALUE_SIZE_MAX};
 
     return resp_run_put_key(run, key, &steps) &&
-           run_put_part(call, blob_slice(key->name), slice_of(steps.data, steps.size), text);
+           run_put_part(call, blob_slice(key->name), buffer_slice(&steps), text);
 }
 
 bool resp_run_is_move(const struct resp_call *call, const struct resp_run *run)
@@ -85,7 +85,7 @@ bool resp_run_put_move(struct resp_call *call, const struct resp_run *run, struc
         key.is_seen = false;
         buffer_init(&steps, VALUE_SIZE_MAX);
         is_good = resp_run_put_key(run, &key, &steps) && edit_append(&steps, &tests[i]) &&
-                  run_put_part(call, blob_slice(key.name), slice_of(steps.data, steps.size), text);
+                  run_put_part(call, blob_slice(key.name), buffer_slice(&steps), text);
         buffer_close(&steps);
     }
     return is_good;
@@ -93,7 +93,7 @@ bool resp_run_put_move(struct resp_call *call, const struct resp_run *run, struc
 
 static void run_ask_many(struct resp_call *call, enum script_step step)
 {
-    resp_txn_ask(call, slice_of(call->slot->base.text.data, call->slot->base.text.size));
+    resp_txn_ask(call, buffer_slice(&call->slot->base.text));
     call->op->kv.txn.script = (uint8_t)step;
 }
 
@@ -161,7 +161,7 @@ enum resp_verdict resp_run_ask_draft(struct resp_call *call, struct resp_run *ru
 
     buffer_init(&steps, VALUE_SIZE_MAX);
     is_good = resp_run_put_question(run, key, &steps) &&
-              run_put_part(call, blob_slice(key->name), slice_of(steps.data, steps.size), text) &&
+              run_put_part(call, blob_slice(key->name), buffer_slice(&steps), text) &&
               run_put_soon(call, run, text);
     buffer_close(&steps);
     if (!is_good)

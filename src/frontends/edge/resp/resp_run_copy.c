@@ -27,7 +27,7 @@ static int64_t copy_length(struct reader *in)
 /* Replaces an SPOP by the SREM of the members that it has returned. False: out of memory. */
 static bool copy_fix_spop(struct buffer *step, struct slice reply)
 {
-    struct reader in = reader_over(slice_of(step->data, step->size));
+    struct reader in = reader_over(buffer_slice(step));
     struct reader words = reader_over(edit_take(&in).text);
     struct buffer fixed;
     struct slice *args;
@@ -184,7 +184,7 @@ enum resp_verdict resp_run_on_copy(struct resp_run *run, struct slice *reply)
     uint64_t work;
 
     if (key->copy && !key->has_no_copy) {
-        if (redis_copy_run(key->copy, slice_of(run->step.data, run->step.size), reply, &work) &&
+        if (redis_copy_run(key->copy, buffer_slice(&run->step), reply, &work) &&
             (resp_run_note(run, key, *reply) ||
              (!may_be_undone && copy_compact(key, RESTORE_MAX)))) {
             script_spend(top, work);

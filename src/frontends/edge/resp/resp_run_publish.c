@@ -73,13 +73,13 @@ struct slice resp_run_counted(struct resp_run *run, const struct result *result)
     run->here.size = 0;
     edge_out_begin(&out, &run->here, REPLY_ROOM);
     resp_put_number(&out, result->publish.receivers);
-    return edge_out_end(&out, 0) ? slice_of(run->here.data, run->here.size)
+    return edge_out_end(&out, 0) ? buffer_slice(&run->here)
                                  : slice_text("-ERR not enough memory for this script\r\n");
 }
 
 enum resp_verdict resp_run_publish(struct resp_call *call, struct resp_run *run)
 {
-    struct reader in = reader_over(slice_of(run->said.data, run->said.size)), words;
+    struct reader in = reader_over(buffer_slice(&run->said)), words;
     struct slice args[3];
 
     (void)read_slice(&in, run->said_size);

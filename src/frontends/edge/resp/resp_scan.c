@@ -366,7 +366,7 @@ static bool listing_take(struct resp_run *run, const struct scan_wish *wish,
                          const struct result *result, struct slice last)
 {
     struct run_listing *listing = &run->listing;
-    struct slice after = slice_of(listing->after.data, listing->after.size);
+    struct slice after = buffer_slice(&listing->after);
     struct glob pattern;
     bool is_good = true;
 
@@ -428,7 +428,7 @@ enum resp_verdict resp_listing_ask(struct resp_call *call, struct resp_run *run)
     }
     if (listing->examined >= LIST_SNAPSHOT_MAX)
         return scan_too_many(call);
-    call->op->list.after = slice_of(listing->after.data, listing->after.size);
+    call->op->list.after = buffer_slice(&listing->after);
     return scan_build(&own, &wish, LIST_LIMIT_MAX);
 }
 
@@ -476,7 +476,7 @@ struct slice resp_listing_reply(const struct resp_call *call, struct resp_run *r
     }
     resp_put_bulk(&out, wish.type);
     resp_run_clear_listing(run);
-    return edge_out_end(&out, 0) ? slice_of(run->here.data, run->here.size)
+    return edge_out_end(&out, 0) ? buffer_slice(&run->here)
                                  : slice_text("-ERR a listing in a script is limited to 8 MiB\r\n");
 }
 

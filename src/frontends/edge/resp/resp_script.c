@@ -164,7 +164,7 @@ bool resp_script_may_call(struct resp_call *here, struct resp_run *run, bool is_
         error = "-" RESP_OOM;
     else /* as in Redis, a script is not stopped after its first write */
         run->may_grow |= command->scope == SCOPE_WRITE && command->render != resp_published;
-    return !error || resp_fault(here, PROBLEM_BAD_REQUEST, error) == RESP_DONE;
+    return !error || edge_refuse(here->fault, PROBLEM_BAD_REQUEST, error);
 }
 
 void resp_script_count(struct resp_call *call, struct resp_run *run, struct slice reply)
@@ -251,7 +251,7 @@ RESP_BUILD(resp_eval)
     args[2] = input.text; /* the step has the text in place of the number of keys */
     if (!redis_step_put(text, EDIT_SCRIPT, call->resp->is_resp3, args + 2, call->count - 2))
         return resp_fault(call, PROBLEM_TOO_LARGE, "the command exceeds the maximum size of 8 MiB");
-    resp_edit_ask(call, slice_of(text->data, text->size));
+    resp_edit_ask(call, buffer_slice(text));
     return RESP_OP;
 }
 

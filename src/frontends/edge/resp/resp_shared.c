@@ -291,7 +291,7 @@ static void shared_script_fetched(struct resp_call *call, const struct result_va
 static bool shared_read_sha(struct slice word, char sha[2 * SHA1_SIZE + 1])
 {
     for (size_t i = 0; i < 2 * SHA1_SIZE; i++) {
-        if (word.size != 2 * SHA1_SIZE || !memchr("0123456789abcdefABCDEF", word.data[i], 22))
+        if (word.size != 2 * SHA1_SIZE || text_hex_digit(word.data[i]) < 0)
             return false;
         sha[i] = (char)(word.data[i] | 0x20);
     }
@@ -382,8 +382,7 @@ bool resp_shared_store_cursor(struct resp_call *call, uint64_t number)
         (work->last_op == SHARED_PUT_CURSOR && work->subject == number))
         return false;
     shared_name_cursor(call, number);
-    return shared_put(call, SHARED_PUT_CURSOR, slice_of(cursor->key.data, cursor->key.size),
-                      CURSOR_TTL_MS);
+    return shared_put(call, SHARED_PUT_CURSOR, buffer_slice(&cursor->key), CURSOR_TTL_MS);
 }
 
 enum status resp_shared_cursor_key(const struct resp_call *call, uint64_t number, struct slice *key)
@@ -391,7 +390,7 @@ enum status resp_shared_cursor_key(const struct resp_call *call, uint64_t number
     const struct shared_cursor *cursor = shared_find_cursor(call->conn->edge, number);
     const struct shared_work *work = &call->slot->resp.shared;
 
-    *key = cursor ? slice_of(cursor->key.data, cursor->key.size) : SLICE_NONE;
+    *key = cursor ? buffer_slice(&cursor->key) : SLICE_NONE;
     if (cursor || number == 0)
         return STATUS_OK;
     return work->last_op == SHARED_GET_CURSOR && work->subject == number &&

@@ -241,7 +241,7 @@ static void track_say(struct edge_conn *conn, struct slice names, size_t count)
 
 static bool track_wants(struct resp_track *track, struct slice name)
 {
-    struct reader in = reader_over(slice_of(track->prefixes.data, track->prefixes.size));
+    struct reader in = reader_over(buffer_slice(&track->prefixes));
 
     if (!(track->modes & TRACK_ALL))
         return track_forget(track, track_hash(name));
@@ -295,7 +295,7 @@ static bool track_is_reading(struct edge_conn *conn)
 /* Returns the position of the BCAST prefix that covers a name. */
 static size_t track_prefix_of(const struct resp_track *track, struct slice name)
 {
-    struct reader in = reader_over(slice_of(track->prefixes.data, track->prefixes.size));
+    struct reader in = reader_over(buffer_slice(&track->prefixes));
 
     while (reader_left(&in) > 0 && !slice_has_prefix(name, read_slice(&in, read_u16(&in))))
         continue;
@@ -354,7 +354,7 @@ struct resp_track_state resp_track_state(const struct resp *resp)
 
     if (track)
         state = (struct resp_track_state){track->modes, track->redirect, track->count,
-                                          slice_of(track->prefixes.data, track->prefixes.size)};
+                                          buffer_slice(&track->prefixes)};
     if (track && track->turn != TURN_NONE)
         state.modes |= track->modes & TRACK_ASKED ? TRACK_YES : TRACK_NO;
     return state;
@@ -363,7 +363,7 @@ struct resp_track_state resp_track_state(const struct resp *resp)
 /* Adds a prefix of BCAST, unless the list has it. False: call->fault. */
 static bool track_add_prefix(struct resp_call *call, struct buffer *prefixes, struct slice prefix)
 {
-    struct reader in = reader_over(slice_of(prefixes->data, prefixes->size));
+    struct reader in = reader_over(buffer_slice(prefixes));
     struct slice name = SLICE_NONE;
     uint8_t key[KEY_SIZE_MAX];
     char texts[2][64];
@@ -501,14 +501,13 @@ enum resp_verdict resp_track_ask(struct resp_call *call, struct slice ns, bool i
     text->size = 0;
     if (!buffer_append(text, size, sizeof size) || !buffer_append(text, ns.data, ns.size))
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    *call->op =
-        (struct op){.kind = OP_SUBSCRIBE,
-                    .is_brief = true,
-                    .subscribe.is_subscribe = is_on,
-                    .subscribe.listen = LISTEN_KEYS,
-                    .subscribe.subscriber = call->resp->number,
-                    .ns = slice_of(text->data + sizeof size, ns.size),
-                    .subscribe.names = is_on ? slice_of(text->data, text->size) : SLICE_NONE};
+    *call->op = (struct op){.kind = OP_SUBSCRIBE,
+                            .is_brief = true,
+                            .subscribe.is_subscribe = is_on,
+                            .subscribe.listen = LISTEN_KEYS,
+                            .subscribe.subscriber = call->resp->number,
+                            .ns = slice_of(text->data + sizeof size, ns.size),
+                            .subscribe.names = is_on ? buffer_slice(text) : SLICE_NONE};
     return RESP_OP;
 }
 

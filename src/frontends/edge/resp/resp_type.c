@@ -72,7 +72,7 @@ RESP_BUILD(resp_hll_add)
     }
     call->op->kind = OP_UPDATE;
     call->op->kv.update = UPDATE_HLL;
-    call->op->kv.body = slice_of(text->data, text->size);
+    call->op->kv.body = buffer_slice(text);
     return RESP_OP;
 }
 

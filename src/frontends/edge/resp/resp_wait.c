@@ -209,7 +209,7 @@ enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_run *run)
     run->ticket.flags = flags;
     if (!is_good)
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    resp_txn_ask(call, slice_of(text->data, text->size));
+    resp_txn_ask(call, buffer_slice(text));
     call->op->kv.txn.will_take = run->ticket.number != 0;
     call->op->wait_ms =
         left < INSTANT_MS(RUN_WAIT_MS) ? (uint32_t)(left / INSTANT_MS(1)) + 1 : RUN_WAIT_MS;
@@ -244,7 +244,7 @@ enum resp_verdict resp_wait_rest(struct resp_call *call, const struct resp_run *
     blob_drop(&nobody.name);
     if (!is_good)
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    resp_txn_ask(call, slice_of(call->slot->base.text.data, call->slot->base.text.size));
+    resp_txn_ask(call, buffer_slice(&call->slot->base.text));
     call->op->wait_ms = (uint32_t)prng_below(&call->conn->edge->prng, most) + 1;
     call->op->wait_ms = call->op->wait_ms < RUN_WAIT_MS ? call->op->wait_ms : RUN_WAIT_MS;
     call->op->timeout_ms = 3 * RUN_WAIT_MS;
@@ -303,7 +303,7 @@ RESP_BUILD(resp_take)
     if (!resp_run_put_ticket(own, text) ||
         !redis_step_put(text, EDIT_CALL, call->resp->is_resp3, args, 2))
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    resp_edit_ask(call, slice_of(text->data, text->size));
+    resp_edit_ask(call, buffer_slice(text));
     return RESP_OP;
 }
 

@@ -2,7 +2,6 @@
 #include "edge_text.h"
 #include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
 #include "bytes.h"
 #include "date.h"
 #include "ensure.h"
