@@ -1,6 +1,6 @@
 /* deeds.js: what can be done to the cluster from the page: each asks first and shows the preview. */
 import { ask, askJson, baseOf, change } from "./ask.js";
-import { askFirst, bytes, el, number, percent, word } from "./dom.js";
+import { askFirst, button, bytes, el, number, percent, word } from "./dom.js";
 import { idOf, refresh, store } from "./store.js";
 
 const done = async (promise) => {
@@ -140,16 +140,10 @@ export const invite = () =>
         el(
           "p",
           {},
-          el(
-            "button",
-            {
-              type: "button",
-              click: (event) =>
-                navigator.clipboard?.writeText(command).then(() => {
-                  event.target.textContent = "Copied";
-                }),
-            },
-            "Copy",
+          button("Copy", (event) =>
+            navigator.clipboard?.writeText(command).then(() => {
+              event.target.textContent = "Copied";
+            }),
           ),
         ),
       ];

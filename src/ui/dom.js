@@ -18,6 +18,9 @@ function fill(element, attributes, children) {
 }
 export const el = (name, attributes, ...children) =>
   fill(document.createElement(name), attributes, children);
+/* A button that does not submit its form. */
+export const button = (text, click, attributes) =>
+  el("button", { type: "button", click, ...attributes }, text);
 export const draw = (name, attributes, ...children) =>
   fill(document.createElementNS("http://www.w3.org/2000/svg", name), attributes, children);
 
@@ -138,9 +141,7 @@ export function percent(part, whole) {
 }
 
 export const ms = (time) =>
-  time === null || time === undefined
-    ? "–"
-    : `${time < 10 ? time.toFixed(1) : number(Math.round(time))} ms`;
+  optional(time, () => `${time < 10 ? time.toFixed(1) : number(Math.round(time))} ms`);
 /* How fast a peer answers its clients, if it had any lately. */
 export const pace = (peer, time = peer.p50_ms) =>
   peer.answered && typeof time !== "number" ? "idle" : ms(time);
@@ -164,6 +165,22 @@ export const moment = (time) => new Date(time).toLocaleString([], { hour12: fals
 
 export const to = (view, ...parts) => `#/${[view, ...parts.map(escaped)].join("/")}`;
 export const toKey = (ns, key) => to("key", ns, key);
+
+/* Links to a view, to a namespace or bucket in it, and to each folder of a path. */
+export function breadcrumbs(view, title, ns, path, label = ns) {
+  const folders = path.split("/").slice(0, -1);
+  return el(
+    "p",
+    { class: "trail" },
+    el("a", { href: to(view) }, title),
+    " / ",
+    el("a", { href: to(view, ns) }, label),
+    folders.map((name, at) => [
+      " / ",
+      el("a", { href: to(view, ns, `${folders.slice(0, at + 1).join("/")}/`) }, visible(name) || "·"),
+    ]),
+  );
+}
 
 /* A sign and a word for every state; the colour only helps. */
 const STATES = {
@@ -252,15 +269,11 @@ export const meant = (text) =>
 
 /* Asks before anything is changed. `preview` may be a promise of what would happen; `act` does it,
  * and may return what to show then. */
-export function askFirst({ title, text, preview, button, isDangerous = false, act }) {
+export function askFirst({ title, text, preview, button: label, isDangerous = false, act }) {
   const shown = el("div", { class: "preview", "aria-live": "polite" }),
     told = el("p", { role: "alert" });
-  const yes = el(
-    "button",
-    { class: isDangerous ? "danger" : "first", disabled: Boolean(preview) },
-    button,
-  );
-  const no = el("button", { type: "button", click: () => dialog.close() }, "Cancel");
+  const yes = el("button", { class: isDangerous ? "danger" : "first", disabled: Boolean(preview) }, label);
+  const no = button("Cancel", () => dialog.close());
   const form = el(
     "form",
     {

@@ -1,6 +1,6 @@
 /* file.js: one file with its preview, #/file/BUCKET/PATH, and the controls that a folder shows too. */
 import { ask, change, patienceFor } from "./ask.js";
-import { askFirst, bytes, el, facts, moment, pathOf, short, show, to, visible } from "./dom.js";
+import { askFirst, breadcrumbs, button, bytes, el, facts, moment, pathOf, short, show, to, visible } from "./dom.js";
 import { again } from "./store.js";
 import { download, transferList } from "./transfers.js";
 import { present } from "./value.js";
@@ -17,27 +17,10 @@ const IMAGE_TYPES = new Map([
 const folderOf = (path) => path.slice(0, path.lastIndexOf("/") + 1);
 
 /* Links to the bucket and to each folder of a path. */
-export function fileTrail(bucket, path) {
-  const folders = path.split("/").slice(0, -1);
-  return el(
-    "p",
-    { class: "trail" },
-    el("a", { href: to("files") }, "Files"),
-    " / ",
-    el("a", { href: to("files", bucket) }, visible(bucket)),
-    folders.map((name, at) => [
-      " / ",
-      el("a", { href: to("files", bucket, `${folders.slice(0, at + 1).join("/")}/`) }, visible(name) || "·"),
-    ]),
-  );
-}
+export const fileTrail = (bucket, path) => breadcrumbs("files", "Files", bucket, path, visible(bucket));
 
 export const downloadButton = (bucket, path) =>
-  el(
-    "button",
-    { type: "button", "aria-label": `Download ${short(path)}`, click: () => download(bucket, path) },
-    "Download",
-  );
+  button("Download", () => download(bucket, path), { "aria-label": `Download ${short(path)}` });
 
 /* Deletes only the version with this entity tag, which is the one that the user has seen. */
 export function deleteButton(bucket, path, etag, done) {
@@ -56,7 +39,7 @@ export function deleteButton(bucket, path, etag, done) {
       isDangerous: true,
       act,
     });
-  return el("button", { type: "button", "aria-label": `Delete ${short(path)}`, click }, "Delete …");
+  return button("Delete …", click, { "aria-label": `Delete ${short(path)}` });
 }
 
 /* Removes the last character, which a range may have cut, if it has several bytes in UTF-8. */

@@ -1,6 +1,6 @@
 /* files.js: the list of buckets, and the files of one folder: #/files and #/files/BUCKET/PREFIX. */
 import { askJson } from "./ask.js";
-import { ago, bytes, el, meant, moment, number, query, short, show, table, to, visible } from "./dom.js";
+import { ago, button, bytes, el, meant, moment, number, query, short, show, table, to, visible } from "./dom.js";
 import { deleteButton, downloadButton, fileTrail } from "./file.js";
 import { again } from "./store.js";
 import { onUploaded, transferList, upload } from "./transfers.js";
@@ -66,7 +66,7 @@ function openBuckets(root) {
 function openFolder(root, bucket, prefix) {
   const body = el("tbody"),
     status = el("p", { class: "soft", role: "status" }, "Loading …"),
-    more = el("button", { type: "button", hidden: true, click: () => load(next) }, "Load more"),
+    more = button("Load more", () => load(next), { hidden: true }),
     card = el(
       "div",
       { class: "card entries files", hidden: true },
@@ -93,7 +93,7 @@ function openFolder(root, bucket, prefix) {
         "div",
         { class: "row" },
         folderForm("Folder", "folder name", (name) => to("files", bucket, prefix + name)),
-        el("button", { type: "button", class: "first", click: () => picker.click() }, "Upload files …"),
+        button("Upload files …", () => picker.click(), { class: "first" }),
         picker,
       ),
     ),

@@ -1,6 +1,6 @@
 /* history.js: the versions of a key at #/history/NS/KEY, and the history settings of a namespace. */
 import { ask, askJson, change, patienceFor } from "./ask.js";
-import { askFirst, bytes, el, moment, pathOf, query, short, show, table, toKey } from "./dom.js";
+import { askFirst, button, bytes, el, moment, pathOf, query, short, show, table, toKey } from "./dom.js";
 import { trail } from "./key.js";
 import { compared } from "./merge.js";
 import { again } from "./store.js";
@@ -59,11 +59,7 @@ export function historySettings(ns) {
         show(
           line,
           el("span", {}, describe(space)),
-          el(
-            "button",
-            { type: "button", "data-id": "settings", click: () => edit(space) },
-            "History settings …",
-          ),
+          button("History settings …", () => edit(space), { "data-id": "settings" }),
         ),
       () => null,
     );
@@ -142,7 +138,7 @@ export function open(root, [ns = "", key = ""]) {
   const body = el("tbody"),
     shown = el("div", { class: "values" }),
     status = el("p", { class: "soft", role: "status" }),
-    more = el("button", { type: "button", hidden: true, click: () => load(more.value) }, "Load more");
+    more = button("Load more", () => load(more.value), { hidden: true });
   let versions = [],
     loads = 0,
     selections = 0;
@@ -173,8 +169,8 @@ export function open(root, [ns = "", key = ""]) {
     show(shown, parts);
     shown.scrollIntoView({ block: "nearest" });
   }
-  const button = (text, version, click) =>
-    el("button", { type: "button", "data-id": `${text} ${version.version}`, click }, text);
+  const versionButton = (text, version, click) =>
+    button(text, click, { "data-id": `${text} ${version.version}` });
   const row = (version, at) =>
     el(
       "tr",
@@ -186,11 +182,11 @@ export function open(root, [ns = "", key = ""]) {
       el(
         "td",
         {},
-        button("Show changes", version, () => select(at)),
+        versionButton("Show changes", version, () => select(at)),
         " ",
         version.current || version.deleted || ["set", "map"].includes(version.type)
           ? ""
-          : button("Restore …", version, () => restore(ns, key, version, load)),
+          : versionButton("Restore …", version, () => restore(ns, key, version, load)),
       ),
     );
   async function load(next) {

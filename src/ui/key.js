@@ -3,6 +3,8 @@ import { ALONE, ask, askJson, change, patienceFor, read } from "./ask.js";
 import { creators, showEntries, showRedis } from "./collection.js";
 import {
   askFirst,
+  breadcrumbs,
+  button,
   bytes,
   el,
   facts,
@@ -41,24 +43,7 @@ import { showTable, showTyped } from "./typed.js";
 const EDIT_MAX = 262144;
 
 /* The namespace and each folder on the way to a key. */
-export function trail(ns, key) {
-  const folders = key.split("/").slice(0, -1);
-  return el(
-    "p",
-    { class: "trail" },
-    el("a", { href: to("keys") }, "Keys"),
-    " / ",
-    el("a", { href: to("keys", ns) }, ns),
-    folders.map((name, at) => [
-      " / ",
-      el(
-        "a",
-        { href: to("keys", ns, `${folders.slice(0, at + 1).join("/")}/`) },
-        visible(name) || "·",
-      ),
-    ]),
-  );
-}
+export const trail = (ns, key) => breadcrumbs("keys", "Keys", ns, key);
 
 /* Describes the replicas of a key, and reports whether all of them responded and agree. */
 async function copies(ns, key) {
@@ -164,20 +149,15 @@ async function showOne(root, acts, { ns, key, place, name, size }, reopen) {
   const address = URL.createObjectURL(new Blob([data], { type: "application/octet-stream" }));
   show(
     acts,
-    canEdit &&
-      el("button", { type: "button", "data-id": "edit", click: () => edit().focus() }, "Edit"),
-    el("button", { type: "button", click: () => upload.click() }, "Upload file …"),
+    canEdit && button("Edit", () => edit().focus(), { "data-id": "edit" }),
+    button("Upload file …", () => upload.click()),
     upload,
     el(
       "a",
       { class: "button", href: address, download: key.split("/").at(-1) || "value" },
       "Download",
     ),
-    el(
-      "button",
-      { type: "button", click: () => remove(ns, key, headers.get("Gossamer-Context")) },
-      "Delete …",
-    ),
+    button("Delete …", () => remove(ns, key, headers.get("Gossamer-Context"))),
   );
   root.append(
     facts([
@@ -230,7 +210,7 @@ const leftOver = (place, done) =>
     {},
     el("h2", {}, "Unsaved changes"),
     el("pre", { tabindex: 0 }, draftOf(place).text),
-    el("button", { type: "button", click: () => throwAway(place, done) }, "Discard"),
+    button("Discard", () => throwAway(place, done)),
   );
 
 /* Fills `body` and `acts` with the current state of a key. It may return a function that frees the view's resources. */
@@ -261,7 +241,7 @@ async function showKey(body, acts, { ns, key, place, name }, reopen) {
     );
     return null;
   }
-  show(acts, el("button", { type: "button", click: () => remove(ns, key) }, "Delete …"));
+  show(acts, button("Delete …", () => remove(ns, key)));
   if (found.type === "table") await showTable(body, (room) => pathOf(ns, key, room));
   else if (found.type === REDIS) await showRedis(body, acts, ns, key, reopen);
   else {

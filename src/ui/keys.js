@@ -3,6 +3,7 @@
 import { ALONE, read } from "./ask.js";
 import {
   ago,
+  button,
   bytes,
   el,
   foldersOf,
@@ -164,11 +165,7 @@ function openSpaces(root, isNew) {
 
 function openList(root, ns, prefix) {
   const list = el("ul", { class: "keys" }),
-    more = el(
-      "button",
-      { type: "button", hidden: true, click: () => look(more.value) },
-      "Load more",
-    ),
+    more = button("Load more", () => look(more.value), { hidden: true }),
     told = el("p", { class: "soft" });
   const filter = el("input", {
     type: "search",

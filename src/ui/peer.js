@@ -4,6 +4,7 @@ import { forget, invite, leave, weigh } from "./deeds.js";
 import { charts } from "./chart.js";
 import {
   ago,
+  button,
   bytes,
   clock,
   el,
@@ -105,7 +106,7 @@ function openAll(root) {
       "div",
       { class: "title" },
       el("h1", {}, "Peers"),
-      el("button", { type: "button", click: invite }, "Add a peer …"),
+      button("Add a peer …", invite),
     ),
     graphs,
     el("div", { class: "card" }, list.root),
@@ -183,22 +184,10 @@ function openOne(root, [name]) {
         : `This peer stores replicas of ${percent(peer.share, 1)} of all keys${peer.place && peer.place !== "active" ? `, and is ${peer.place}` : ""}.`;
     show(
       acts,
-      el(
-        "button",
-        { type: "button", "data-id": "weigh", click: () => weigh(peer) },
-        "Change weight …",
-      ),
+      button("Change weight …", () => weigh(peer), { "data-id": "weigh" }),
       peer.state === "dead"
-        ? el(
-            "button",
-            { type: "button", "data-id": "forget", click: () => forget(peer) },
-            "Remove peer …",
-          )
-        : el(
-            "button",
-            { type: "button", "data-id": "leave", click: () => leave(peer) },
-            "Decommission …",
-          ),
+        ? button("Remove peer …", () => forget(peer), { "data-id": "forget" })
+        : button("Decommission …", () => leave(peer), { "data-id": "leave" }),
     );
     show(
       list,

@@ -1,6 +1,6 @@
 /* replay.js: the last 15 minutes again: a line of all requests, red where peers were in trouble, with a
  * handle on it. What is shown was seen by this page, or is remembered by the peers. */
-import { clock, draw, el, lasting, named } from "./dom.js";
+import { button, clock, draw, el, lasting, named } from "./dom.js";
 import { combined, line, sum } from "./chart.js";
 import { frameAt, troubleAt } from "./store.js";
 
@@ -23,15 +23,9 @@ export function makeReplay() {
     "aria-label": "Time shown in the diagram",
     input: () => move(Number(handle.value)),
   });
-  const play = el(
-    "button",
-    {
-      type: "button",
-      "aria-label": "Replay the last 15 minutes",
-      click: () => (ticking ? stop() : begin()),
-    },
-    "▶",
-  );
+  const play = button("▶", () => (ticking ? stop() : begin()), {
+    "aria-label": "Replay the last 15 minutes",
+  });
   const told = el("output"),
     trouble = el("small", { class: "bad" }),
     root = el(

@@ -1,7 +1,7 @@
 /* typed.js: what is no plain value: counters, flags, sets and the other types that many may change at once, and
  * tables. */
 import { askJson, change } from "./ask.js";
-import { el, keyOf, many, moment, number, table, visible } from "./dom.js";
+import { button, el, keyOf, many, moment, number, table, visible } from "./dom.js";
 import { draftOf, keepDraft } from "./value.js";
 
 const SAID = {
@@ -25,17 +25,16 @@ export async function showTyped(root, path, type, reopen, { place, name }) {
         told.textContent = error.message;
       },
     );
-  const button = (text, body) =>
-    el("button", { type: "button", "data-id": text.slice(0, 3), click: act(body) }, text);
+  const actButton = (text, body) => button(text, act(body), { "data-id": text.slice(0, 3) });
   root.append(el("p", { class: "lead" }, SAID[type] ?? ""), told);
   if (type === "counter")
     return root.append(
       el(
         "div",
         { class: "row big" },
-        button("− 1", { counter: { add: -1 } }),
+        actButton("− 1", { counter: { add: -1 } }),
         el("output", {}, `${Number.isSafeInteger(value) ? "" : "about "}${number(value)}`),
-        button("+ 1", { counter: { add: 1 } }),
+        actButton("+ 1", { counter: { add: 1 } }),
       ),
     );
   if (type === "flag")
@@ -44,7 +43,7 @@ export async function showTyped(root, path, type, reopen, { place, name }) {
         "div",
         { class: "row big" },
         el("output", {}, String(value)),
-        button(value ? "Set to false" : "Set to true", { flag: !value }),
+        actButton(value ? "Set to false" : "Set to true", { flag: !value }),
       ),
     );
   const part = (some) =>
@@ -57,15 +56,9 @@ export async function showTyped(root, path, type, reopen, { place, name }) {
               "li",
               {},
               visible(String(member)),
-              el(
-                "button",
-                {
-                  type: "button",
-                  "aria-label": `Remove ${visible(String(member))}`,
-                  click: act({ set: { remove: [member] } }),
-                },
-                "×",
-              ),
+              button("×", act({ set: { remove: [member] } }), {
+                "aria-label": `Remove ${visible(String(member))}`,
+              }),
             ),
           ),
         )

@@ -1,6 +1,6 @@
 /* value.js: a value for people: pictures as pictures, JSON indented, text as it is, the rest as bytes; and
  * the field to change it. */
-import { $, askFirst, bytes, el, short, show } from "./dom.js";
+import { $, askFirst, button, bytes, el, short, show } from "./dom.js";
 
 const SHOWN_MAX = 262144,
   COLORED_MAX = 65536,
@@ -240,11 +240,7 @@ export function tellFault(told, { line, column, text }, type, save) {
   show(
     told,
     el("span", {}, `This is not valid JSON. Line ${line}, column ${column}: ${text}. `),
-    el(
-      "button",
-      { type: "button", click: () => save(type) },
-      `Save as ${type.startsWith("text/plain") ? "text" : type}`,
-    ),
+    button(`Save as ${type.startsWith("text/plain") ? "text" : type}`, () => save(type)),
   );
 }
 export const TEXT = "text/plain; charset=utf-8";
@@ -255,7 +251,7 @@ const guessed = (text) =>
 
 /* `save` takes the value and its type; `done` shows what is there then. `now` is the present value, to be
  * seen by who has typed over another one. Returns the field. */
-export function openEditor(root, { place, name, text, type, context, now, button, save, done }) {
+export function openEditor(root, { place, name, text, type, context, now, button: label, save, done }) {
   const draft = draftOf(place),
     told = el("p", { role: "status", class: "warn" }),
     wasJson = jsonOf(text) !== undefined,
@@ -303,7 +299,7 @@ export function openEditor(root, { place, name, text, type, context, now, button
     field.readOnly = false;
     return null;
   }
-  const canCancel = !button && Boolean(context);
+  const canCancel = !label && Boolean(context);
   const cancel = el(
     "button",
     {
@@ -329,11 +325,7 @@ export function openEditor(root, { place, name, text, type, context, now, button
     el(
       "div",
       { class: "row" },
-      el(
-        "button",
-        { type: "button", class: "first", "data-id": "edit", click: () => write() },
-        button ?? "Save",
-      ),
+      button(label ?? "Save", () => write(), { class: "first", "data-id": "edit" }),
       cancel,
     ),
     draft && draft.context !== context && now,
