@@ -3,8 +3,6 @@
 #include "date.h"
 #include "proxy_private.h"
 
-#define REPLACED_NAME_MAX 63u /* bytes; a 304 does not replace stored fields with longer names */
-
 /* The head as an instance would say it again: without what is for one connection, without the age
  * it had, and with a date (RFC 9110 section 6.6.1). */
 static struct blob *head_of_copy(struct proxy_head *head, uint64_t wall_ms)
@@ -90,7 +88,7 @@ static void copy_freshen(struct proxy_visit *visit, const struct proxy_head *new
     for (unsigned i = 0; i < news->count; i++) {
         struct slice said = news->fields[i].name;
 
-        if (said.size <= REPLACED_NAME_MAX && is_updated(&news->fields[i]) &&
+        if (is_updated(&news->fields[i]) &&
             proxy_field_find(news, said).data == news->fields[i].value.data)
             proxy_field_drop(&head, said); /* the first of its name: the old ones go */
     }
