@@ -19,13 +19,6 @@ struct node_boot {
 
 static void boot_read(struct node *node, enum store_family family);
 
-static void boot_swim(struct node *node)
-{
-    if (!node->state.join->is_gossiping)
-        swim_start(node->swim, node->now, node->wall_ms, node_persisted_incarnation(node));
-    node->state.join->is_gossiping = true;
-}
-
 static void boot_finish(struct node *node)
 {
     bool was_first = !node->is_booted;
@@ -38,7 +31,7 @@ static void boot_finish(struct node *node)
         node_persist(node); /* the failed commit may have held an incarnation that is in use */
         return;
     }
-    boot_swim(node);
+    node_gossip_start(node);
     node_gone_boot(node);
     node_trail_all(node);
     if (node->is_founded && place_find(node->place, node->self)) {
@@ -93,8 +86,7 @@ void node_opened(struct node *node, const struct event *event)
         boot_read(node, STORE_SYS);
         return;
     }
-    if (node->state.join->is_gossiping)
-        swim_renew(node->swim, node->now); /* the record names the actor of this opening */
+    node_gossip_renew(node); /* the record names the actor of this opening */
     node_call_hooks(reopened, node);
     boot_rows(node, false);
 }
@@ -117,7 +109,7 @@ static bool boot_sys_row(struct node *node, const struct store_row *row)
         if (!node->is_founded && wire_founding_decode(body, &founding) == STATUS_OK)
             node_founding_adopt(node, &founding);
     } else if (slice_has_prefix(row->key, slice_text(NODE_SYS_MEMBER))) {
-        boot_swim(node);
+        node_gossip_start(node);
         (void)node_record_received(node, NULL, body, &id8);
     } else if (slice_has_prefix(row->key, slice_text(NODE_SYS_PLACE))) {
         node_place_received(node, body);
@@ -133,7 +125,7 @@ static bool boot_sys_row(struct node *node, const struct store_row *row)
 static bool boot_object_row(struct node *node, const struct store_row *row)
 {
     (void)row;
-    node->state.join->is_uncounted |= !node->sync;
+    node_join_note_rows(node);
     node_walk_stop(node, &node->state.boot->walk);
     boot_finish(node);
     return true;

@@ -42,7 +42,7 @@ static size_t rooms_sign(void *context, uint64_t incarnation, uint16_t flags, ui
         .epoch = node->epoch,
         .flags = (uint16_t)(flags | (node->is_full ? SELF_FULL : 0) |
                             (node->is_out_of_reserve ? SELF_NO_RESERVE : 0) |
-                            (node->has_lost_rows ? SELF_LOST_ROWS : 0)),
+                            (node_has_lost_rows(node) ? SELF_LOST_ROWS : 0)),
         .protocol_min = 1,
         .protocol_max = 1,
         .address_count = node->config.address_count,

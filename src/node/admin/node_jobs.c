@@ -247,7 +247,8 @@ static void jobs_finish(struct node *node, struct node_task *task)
     node_task_end(node, task);
 }
 
-static const struct broadcast_kind jobs_broadcast = {.ask = jobs_ask, .finish = jobs_finish};
+static const struct broadcast_kind jobs_broadcast = {
+    .wait_us = JOBS_WAIT_US, .ask = jobs_ask, .finish = jobs_finish};
 
 void node_jobs_begin(struct node *node, struct node_task *task)
 {
@@ -257,8 +258,7 @@ void node_jobs_begin(struct node *node, struct node_task *task)
 
     jobs_serve(node, &ask.jobs, &own, &out);
     jobs_keep(node, task, node->self, &own);
-    node_broadcast_start(node, task, &jobs_broadcast, (struct broadcast_scope){0}, JOBS_WAIT_US,
-                         NULL);
+    node_broadcast_start(node, task, &jobs_broadcast, (struct broadcast_scope){0}, NULL);
 }
 
 void node_jobs_message(struct node *node, uint64_t peer, const struct frame *frame,

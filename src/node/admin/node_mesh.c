@@ -85,8 +85,7 @@ static uint32_t mesh_silent(const struct node_task *task)
 {
     const struct node_broadcast *all = BROADCAST(task);
 
-    return all->open + all->silent + MESH(task)->silent +
-           (uint32_t)__builtin_popcount(all->missing);
+    return all->open + all->silent + MESH(task)->silent + node_broadcast_count(all->missing);
 }
 
 /* Replies to the peer of another cell that has asked for this peer's subtree. */
@@ -149,7 +148,8 @@ static void mesh_finish(struct node *node, struct node_task *task)
     node_task_end(node, task);
 }
 
-static const struct broadcast_kind mesh_broadcast = {.ask = mesh_ask, .finish = mesh_finish};
+static const struct broadcast_kind mesh_broadcast = {
+    .wait_us = MESH_WAIT_US, .ask = mesh_ask, .finish = mesh_finish};
 
 static void mesh_start(struct node *node, struct node_task *task, uint8_t from)
 {
@@ -158,7 +158,7 @@ static void mesh_start(struct node *node, struct node_task *task, uint8_t from)
     struct broadcast_scope scope = {bits, from, task->op.kind == OP_MESH ? 0 : bits};
 
     node_broadcast_keep(task, node->self, mesh_own(node, &ask.mesh));
-    node_broadcast_start(node, task, &mesh_broadcast, scope, MESH_WAIT_US, &ask);
+    node_broadcast_start(node, task, &mesh_broadcast, scope, &ask);
 }
 
 void node_mesh_begin(struct node *node, struct node_task *task)

@@ -138,13 +138,13 @@ static void said_begin(struct node *node, struct node_task *task, struct message
     if (task) {
         task->op.kind = OP_PUBLISH;
         task->op.is_brief = true;
-        task->deadline = INSTANT_NEVER;
+        task->deadline = node->now + wait_us;
         PUBLISH(task)->size = own.size;
         PUBLISH(task)->is_count = message->publish.kind == KIND_COUNT;
         PUBLISH(task)->required = node_witnesses(node).majority;
         said_count(node, task, node->self, &own);
     }
-    node_broadcast_start(node, task, &said_broadcast, scope, wait_us, message);
+    node_broadcast_start(node, task, &said_broadcast, scope, message);
 }
 
 static struct node_outcome said_failure(uint32_t acks, uint32_t required, bool is_sent)
@@ -209,7 +209,7 @@ static void said_answer(struct node *node, uint64_t peer, uint64_t request,
 
 static void said_finish(struct node *node, struct node_task *task)
 {
-    uint32_t open = BROADCAST(task)->open + (uint32_t)__builtin_popcount(BROADCAST(task)->pending);
+    uint32_t open = BROADCAST(task)->open + node_broadcast_count(BROADCAST(task)->pending);
     struct node_outcome outcome = {.status = STATUS_OK};
 
     if (!said_is_confirmed(task) && open > 0 && !PUBLISH(task)->is_late) {

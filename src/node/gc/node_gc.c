@@ -81,31 +81,6 @@ void node_gc_message(struct node *node, uint64_t peer, const struct message *mes
         node_gc_told(node, peer, &message->gc_drop);
 }
 
-void node_gc_loaded(struct node *node, struct node_read *read, const struct event *event)
-{
-    struct gc_round *round = node->state.gc ? node_gc_round(node, (uint32_t)read->request) : NULL;
-
-    node_read_end(node, read);
-    if (!round || (round->state != GC_READ && round->state != GC_PURGE_READ))
-        return;
-    if (node_gc_page(node, round, event))
-        node_gc_promise(node, round);
-}
-
-void node_gc_stored(struct node *node, const struct node_write *done, enum status status)
-{
-    struct gc_round *round = node_gc_round(node, done->gc);
-
-    if (!round)
-        return;
-    if (round->state != GC_PROMISE)
-        node_gc_dropped(node, round, done->ticket, status);
-    else if (status == STATUS_OK)
-        node_gc_promised(node, round);
-    else
-        node_gc_end(node, round);
-}
-
 static bool gc_founded(struct node *node)
 {
     node_gc_delete(node);

@@ -9,12 +9,8 @@
 
 /* A message about a round, or about numbers. */
 void node_gc_message(struct node *node, uint64_t peer, const struct message *message);
-/* A page that a round wanted was read. */
-void node_gc_loaded(struct node *node, struct node_read *read, const struct event *event);
 /* Starts a search for expired keys if one is due, and continues it with a page of rows. */
 void node_gc_expiry_tick(struct node *node);
-/* A write of a round is durable, or not. */
-void node_gc_stored(struct node *node, const struct node_write *done, enum status status);
 
 /* --- node_actor.c */
 
@@ -123,8 +119,6 @@ void node_gc_due_put(struct node *node, uint32_t partition, uint64_t due);
 
 /* --- node_gc_turn.c */
 
-/* Sets the next tick. */
-void node_gc_wake(struct node *node);
 /* Begins rounds whose time has come, gives up those that nobody answers. */
 void node_gc_tick(struct node *node);
 

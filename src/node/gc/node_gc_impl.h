@@ -57,10 +57,16 @@ void node_gc_read(struct node *node, struct gc_round *round);
 bool node_gc_page(struct node *node, struct gc_round *round, const struct event *event);
 
 /* node_gc_round.c */
+unsigned node_gc_owners(struct node *node, uint32_t partition, uint64_t owners[REPLICAS_MAX],
+                        uint64_t *absent);
+bool node_gc_is_able(const struct node *node);
+bool node_gc_may_start(struct node *node); /* any round */
+bool node_gc_is_pressed(struct node *node);
 struct gc_round *node_gc_round(struct node *node, uint32_t ref);
 struct gc_round *node_gc_round_of(struct node *node, uint32_t partition);
 void node_gc_progress(struct node *node, struct gc_round *round, enum gc_state state);
 struct gc_round *node_gc_begin(struct node *node, uint32_t partition, uint64_t peer);
+void node_gc_wake(struct node *node); /* sets the next tick */
 void node_gc_end(struct node *node, struct gc_round *round);
 void node_gc_fail(struct node *node, struct gc_round *round, enum status status);
 void node_gc_idle(struct node *node, struct gc_round *round, bool is_young);
@@ -75,17 +81,11 @@ struct slice node_gc_marks_write(struct node *node, const struct gc_round *round
 bool node_gc_marks_read(struct gc_round *round, struct slice bytes);
 void node_gc_settle(struct node *node, struct gc_round *round);
 
-/* node_gc_turn.c */
-/* Returns whether this peer may start any GC round. */
-bool node_gc_may_start(struct node *node);
-unsigned node_gc_owners(struct node *node, uint32_t partition, uint64_t owners[REPLICAS_MAX],
-                        uint64_t *absent);
-bool node_gc_is_able(const struct node *node);
-
 /* node_gc_vote.c */
 void node_gc_asked(struct node *node, uint64_t peer, const struct message_gc_ask *ask);
 void node_gc_promise(struct node *node, struct gc_round *round);
 void node_gc_promised(struct node *node, struct gc_round *round);
+void node_gc_stored(struct node *node, const struct node_write *done, enum status status);
 void node_gc_told(struct node *node, uint64_t peer, const struct message_gc_drop *drop);
 
 #endif

@@ -55,6 +55,17 @@ bool node_gc_range_of(struct node *node, struct gc_round *round, struct slice fi
     return true;
 }
 
+static void gc_loaded(struct node *node, struct node_read *read, const struct event *event)
+{
+    struct gc_round *round = node->state.gc ? node_gc_round(node, (uint32_t)read->request) : NULL;
+
+    node_read_end(node, read);
+    if (!round || (round->state != GC_READ && round->state != GC_PURGE_READ))
+        return;
+    if (node_gc_page(node, round, event))
+        node_gc_promise(node, round);
+}
+
 void node_gc_read(struct node *node, struct gc_round *round)
 {
     struct store_range range = {.family = STORE_OBJ,
@@ -64,7 +75,7 @@ void node_gc_read(struct node *node, struct gc_round *round)
                                 .bytes_max = GC_PAGE_BYTES};
     /* Our own round stops before (gc_page_end); others ask about rows with more between them. */
     struct node_read *read =
-        ++round->pages <= 4 * GC_PAGES_MAX ? node_read_start(node, node_gc_loaded, &range) : NULL;
+        ++round->pages <= 4 * GC_PAGES_MAX ? node_read_start(node, gc_loaded, &range) : NULL;
 
     ensure(round->state == GC_READ || round->state == GC_PURGE_READ);
     if (read)

@@ -1,11 +1,97 @@
-/* node_gc_round.c: the places for rounds: how one begins, goes on and ends (node_gc.c says what a
- * round is). */
+/* node_gc_round.c: whether this peer may take part in a round of garbage collection (node_gc.c),
+ * and how one begins, advances and ends. */
 #include <stdlib.h>
 
 #include "node_gc_impl.h"
+#include "hint/node_hint.h"
+#include "events/node_watch.h"
 
 #define GC_PATIENCE_US INSTANT_S(5) /* for one stage of a round */
-#define GC_RICH 8u                  /* rows of a round after which the next comes sooner */
+#define GC_MANY 256u                /* dead rows from which rounds come faster */
+#define GC_FASTER 50u
+#define GC_OVERDUE_MS 2000u
+#define GC_DUE_MANY 16u /* or partitions in which some may have expired */
+#define GC_RICH 8u      /* rows of a round after which the next comes sooner */
+
+/* The owners of a partition, first us or not; 0 while it moves, one of them is down or lacks a
+ * write, or another peer may still have rows to hand off. */
+unsigned node_gc_owners(struct node *node, uint32_t partition, uint64_t owners[REPLICAS_MAX],
+                        uint64_t *absent)
+{
+    struct place_owners found;
+    bool is_ours = false;
+
+    *absent = 0;
+    place_owners(node->place, partition, &found);
+    if (found.count != found.base_count || found.count != found.target_count ||
+        found.count > REPLICAS_MAX)
+        return 0;
+    for (uint8_t i = 0; i < found.count; i++) {
+        const struct swim_view *view = swim_find(node->swim, found.peers[i].id8);
+
+        owners[i] = found.peers[i].id8;
+        is_ours |= owners[i] == node->self;
+        if (owners[i] != node->self &&
+            (!view || view->rank != RANK_ALIVE || node_is_blocked(node, owners[i])))
+            *absent = owners[i];
+    }
+    return is_ours && *absent == 0 && !node_lacks(node, partition) &&
+                   !node_hints_hold(node, partition) &&
+                   !node_gc_is_delayed(node, GC_STEP_ROUND, partition, 0)
+               ? found.count
+               : 0;
+}
+
+bool node_gc_is_able(const struct node *node)
+{
+    return node->state.gc && node_is_counted(node) && !node->is_recovering && !node->is_read_only &&
+           !node->is_leaving;
+}
+
+/* A minority moves partitions among itself while it is cut off; it must not collect as well. */
+bool node_gc_may_start(struct node *node)
+{
+    return node_gc_is_able(node) && node_has_majority(node, node_peer_is_reachable) &&
+           !node_gc_is_delayed(node, GC_STEP_ANY_ROUND, 0, 0);
+}
+
+/* Returns whether rows have expired in many partitions, or a watch may be waiting for an overdue
+ * one. At the normal rate, its round could wait for one round per tombstone. */
+static bool gc_is_much_due(struct node *node)
+{
+    uint32_t due = 0, count = place_partition_count(node->place);
+    bool is_overdue = false;
+
+    for (uint32_t p = 0; p < count && due < GC_DUE_MANY; p++) {
+        if (!node_gc_is_due(node, p) || node->state.gc->again[p] > node->now)
+            continue;
+        due++;
+        is_overdue |=
+            node->state.gc->due[p] > 1 && node->state.gc->due[p] + GC_OVERDUE_MS <= node->wall_ms;
+    }
+    return due == GC_DUE_MANY ||
+           (is_overdue && node_watch_is_asked(node) && node_gc_may_start(node));
+}
+
+/* Returns whether many rows are waiting, and clients leave capacity. A history keeps tombstones for
+ * long, so their number alone does not show that there is work. */
+bool node_gc_is_pressed(struct node *node)
+{
+    return node->sync && pool_used(&node->tasks) <= node->tasks.capacity / 8 &&
+           (node->state.gc->is_rich ||
+            (sync_dead_total(node->sync) > GC_MANY &&
+             (node->history.on_count == 0 || node->state.gc->has_work)) ||
+            gc_is_much_due(node)); /* last, because it reads all partitions */
+}
+
+void node_gc_wake(struct node *node)
+{
+    uint64_t tick = INSTANT_MS(node->config.gc_interval_ms ? node->config.gc_interval_ms : 1000);
+
+    if (node_gc_is_pressed(node))
+        tick /= GC_FASTER;
+    node_wake(node, SUBSYSTEM_GC, node->now + tick);
+}
 
 struct gc_round *node_gc_round(struct node *node, uint32_t ref)
 {

@@ -227,3 +227,17 @@ void node_gc_told(struct node *node, uint64_t peer, const struct message_gc_drop
         node_trace(node, TRACE_GC_DROP_LATE, round->partition, late, round->number);
     node_gc_drop(node, round);
 }
+
+void node_gc_stored(struct node *node, const struct node_write *done, enum status status)
+{
+    struct gc_round *round = node_gc_round(node, done->gc);
+
+    if (!round)
+        return;
+    if (round->state != GC_PROMISE)
+        node_gc_dropped(node, round, done->ticket, status);
+    else if (status == STATUS_OK)
+        node_gc_promised(node, round);
+    else
+        node_gc_end(node, round);
+}

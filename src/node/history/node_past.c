@@ -119,7 +119,7 @@ void node_past_child(struct node *node, struct node_task *task, const struct op 
         return;
     }
     node_task_child(child, done, task->id, part);
-    child->may_retry = true;
+    child->retry.is_enabled = true;
     child->barrier.reach = op->at != 0 ? task->barrier.reach : 0;
     task->past->open++;
     task->past->steps++;

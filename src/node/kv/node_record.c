@@ -210,3 +210,9 @@ bool node_record_is_done(struct node *node, struct slice row)
             return true;
     return false;
 }
+
+/* Tells whether carrying an operation out twice is carrying it out once. */
+bool node_update_is_repeatable(const struct op *op)
+{
+    return op->kind != OP_UPDATE || op->kv.update != UPDATE_COUNTER;
+}

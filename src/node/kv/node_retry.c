@@ -12,7 +12,7 @@
 static bool retry_is_safe(const struct node_task *task)
 {
     return task->kind == TASK_CLIENT && !task->is_cancelled && op_is_kv(&task->op) &&
-           !task->op.kv.is_multi_row && !task->leads && (!task->done || task->may_retry) &&
+           !task->op.kv.is_multi_row && !task->leads && (!task->done || task->retry.is_enabled) &&
            task->op.idempotency.size == 0 &&
            (task->op.kind == OP_GET || task->op.kv.once.stamp != 0);
 }

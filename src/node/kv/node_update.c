@@ -63,12 +63,6 @@ bool node_update_is_sound(const struct node *node, const struct op *op)
            crdt_update_is_sound((enum crdt_kind)op->kv.update, op->kv.body);
 }
 
-/* Tells whether carrying an operation out twice is carrying it out once. */
-bool node_update_is_repeatable(const struct op *op)
-{
-    return op->kind != OP_UPDATE || op->kv.update != UPDATE_COUNTER;
-}
-
 /* --- an element and its head: while the head is looked at, the path is cut off op.key */
 
 static void update_leave_root(struct node_task *task)

@@ -198,14 +198,14 @@ static void census_finish(struct node *node, struct node_task *task)
     node_task_end(node, task);
 }
 
-static const struct broadcast_kind census_broadcast = {.ask = node_census_ask,
-                                                       .finish = census_finish};
+static const struct broadcast_kind census_broadcast = {
+    .wait_us = CENSUS_US, .ask = node_census_ask, .finish = census_finish};
 
 static void census_start(struct node *node, struct node_task *task, uint8_t from)
 {
     struct broadcast_scope scope = {BROADCAST_NO_MEMBERS, from, (uint8_t)node_cell_depth(node)};
 
-    node_broadcast_start(node, task, &census_broadcast, scope, CENSUS_US, NULL);
+    node_broadcast_start(node, task, &census_broadcast, scope, NULL);
 }
 
 void node_census_begin(struct node *node, struct node_task *task)

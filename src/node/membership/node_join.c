@@ -376,6 +376,24 @@ static void join_persist(struct node *node, struct node_sys_rows *out)
                          slice_text(join->seeds_text));
 }
 
+void node_gossip_start(struct node *node)
+{
+    if (!node->state.join->is_gossiping)
+        swim_start(node->swim, node->now, node->wall_ms, node_persisted_incarnation(node));
+    node->state.join->is_gossiping = true;
+}
+
+void node_gossip_renew(struct node *node)
+{
+    if (node->state.join->is_gossiping)
+        swim_renew(node->swim, node->now);
+}
+
+void node_join_note_rows(struct node *node)
+{
+    node->state.join->is_uncounted |= !node->sync;
+}
+
 const struct node_subsystem node_join_subsystem = {.state_size = sizeof(struct node_join),
                                                    .open = join_open,
                                                    .close = join_close,

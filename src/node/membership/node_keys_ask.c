@@ -88,7 +88,7 @@ static void keys_ask(struct node *node, struct node_task *task, bool is_changed)
     node_task_number(node, task);
     KEYS(task)->is_changed = is_changed;
     KEYS(task)->round = ask.keys.round;
-    node_broadcast_start(node, task, &node_keys_broadcast, scope, KEYS_WAIT_US, &ask);
+    node_broadcast_start(node, task, &node_keys_broadcast, scope, &ask);
 }
 
 /* Counts the members of our cell that have not acknowledged the ring. */
@@ -199,8 +199,10 @@ static void keys_answered(struct node *node, struct node_task *task)
         keys_step(node, task);
 }
 
-const struct broadcast_kind node_keys_broadcast = {
-    .ask = keys_ask_one, .finish = keys_answered, .waits = keys_are_unsaved};
+const struct broadcast_kind node_keys_broadcast = {.wait_us = KEYS_WAIT_US,
+                                                   .ask = keys_ask_one,
+                                                   .finish = keys_answered,
+                                                   .waits = keys_are_unsaved};
 
 void node_keys_begin(struct node *node, struct node_task *task)
 {

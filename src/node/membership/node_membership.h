@@ -59,6 +59,11 @@ void node_gossip_show(struct node *node, const struct op *op, struct result *res
 
 void node_join_seeds(struct node *node, const struct event *event);
 void node_join_booted(struct node *node);
+/* Starts gossip unless it is running; and renews this peer's record if it is. */
+void node_gossip_start(struct node *node);
+void node_gossip_renew(struct node *node);
+/* The store has rows of keys, although it may belong to no cluster. */
+void node_join_note_rows(struct node *node);
 void node_join_message(struct node *node, struct node_link *link, const struct message *message);
 
 /* --- node_keys.c */

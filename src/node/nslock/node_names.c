@@ -59,6 +59,6 @@ void node_names_begin(struct node *node, struct node_task *task)
     }
     node_task_go(task, STEP_BARRIER);
     node_task_child(child, names_done, task->id, 0);
-    child->may_retry = true;
+    child->retry.is_enabled = true;
     node_task_begin(node, child);
 }

@@ -215,7 +215,8 @@ static void poll_finish(struct node *node, struct node_task *task)
     node_task_end(node, task);
 }
 
-const struct broadcast_kind node_index_poll = {.finish = poll_finish, .waits = poll_waits};
+const struct broadcast_kind node_index_poll = {
+    .wait_us = POLL_US, .finish = poll_finish, .waits = poll_waits};
 
 void node_index_begin(struct node *node, struct node_task *task)
 {
@@ -226,8 +227,7 @@ void node_index_begin(struct node *node, struct node_task *task)
     status = task->op.ns.size > 0 ? index_change(node, &task->op) : STATUS_OK;
     list = index_list_encode(node, NULL, NULL);
     if (status == STATUS_OK)
-        node_broadcast_start(node, task, &node_index_poll, (struct broadcast_scope){0}, POLL_US,
-                             &list);
+        node_broadcast_start(node, task, &node_index_poll, (struct broadcast_scope){0}, &list);
     else
         node_task_fail(node, task, status);
 }

@@ -168,7 +168,7 @@ static void lane_read(struct node *node, struct sql_run *run, struct sql_lane *l
     }
     node_task_timed(node, child, 4 * node->config.request_timeout_ms);
     node_task_child(child, lane_heard, gathering->id, (uint32_t)(lane - gathering->lanes));
-    child->may_retry = true;
+    child->retry.is_enabled = true;
     child->barrier.reach = gathering->barrier.reach;
     lane->state = LANE_WAITING;
     node_task_begin(node, child);

@@ -16,47 +16,12 @@
 #include "node_move_impl.h"
 
 #define FORGET_EVERY_US INSTANT_S(900)
-#define FORGET_VOTE_US INSTANT_S(2) /* after which a vote is void: the peer may have returned */
 
 static uint64_t forget_every(const struct node *node)
 {
     uint64_t every = node->config.forget_every_ms;
 
     return every ? INSTANT_MS(every) : FORGET_EVERY_US;
-}
-
-static bool forget_is_alive(struct node *node, uint64_t id8)
-{
-    return node_rank(node, id8) == RANK_ALIVE;
-}
-
-void node_forget_watch(struct node *node)
-{
-    struct node_forget *forget = node->state.forget;
-    bool is_majority = node->place && node_has_majority(node, forget_is_alive);
-
-    if (is_majority && !forget->has_majority) {
-        node->majority_since = node->now;
-        node_trail_all(node);
-    }
-    forget->has_majority = is_majority;
-    node->is_cut = !is_majority;
-}
-
-/* For how long a peer is dead, as far as we may count: only while a majority was alive, and only in
- * this life of ours. */
-static uint64_t forget_dead_us(struct node *node, uint64_t id8)
-{
-    const struct swim_view *view = swim_find(node->swim, id8);
-    instant since = node->majority_since;
-
-    if (!view || view->rank < RANK_DEAD || !node->state.forget->has_majority)
-        return 0;
-    if (view->changed > since)
-        since = view->changed;
-    if (node->started > since)
-        since = node->started;
-    return node->now - since;
 }
 
 /* --- the conditions */
@@ -94,7 +59,7 @@ static enum forget_wait forget_check(struct node *node, uint64_t subject)
     if (after == 0 || !record || record->state == PLACE_OUT || record->state == PLACE_GONE ||
         node_rank(node, subject) < RANK_DEAD)
         return FORGET_NOBODY;
-    if (forget_dead_us(node, subject) < after)
+    if (node_forget_dead_us(node, subject) < after)
         return forget->has_majority ? FORGET_NOBODY : FORGET_MAJORITY;
     if (node->phase != NODE_OPEN || node->is_recovering ||
         !place_is_in_base(node_place_state(node)))
@@ -105,13 +70,6 @@ static enum forget_wait forget_check(struct node *node, uint64_t subject)
     if (forget_hosts(node, subject) < place_replicas(node->place, 0))
         return FORGET_HOSTS;
     return FORGET_ACKS;
-}
-
-bool node_forget_agrees(struct node *node, uint64_t id8, unsigned kind)
-{
-    ensure(kind <= FORGET_DONE);
-    return node_poll_agrees(node, id8, POLL_FORGET_MAY + kind,
-                            node->state.forget->asks[kind].round);
 }
 
 static bool forget_may(struct node *node, uint64_t id8)
@@ -147,41 +105,13 @@ static bool forget_is_covered(struct node *node, uint64_t subject)
 
 /* --- asking */
 
-/* Asks everybody on the list who has not said yes; `kind` is FORGET_MAY or FORGET_DONE. */
-void node_forget_ask(struct node *node, unsigned kind, uint64_t subject)
-{
-    struct node_forget_ask *asked = &node->state.forget->asks[kind];
-    uint64_t layout = place_layout(node->place);
-    bool is_ownerless = node_is_ownerless(node);
-    struct message ask = {
-        .kind = MESSAGE_FORGET_ASK,
-        .forget_ask = {.kind = (uint8_t)kind, .subject = subject, .layout = layout}};
-
-    if (asked->subject != subject || asked->layout != layout || asked->round == 0) {
-        asked->subject = subject;
-        asked->layout = layout;
-        asked->round++;
-        asked->began = node->now;
-        if (kind == FORGET_MAY)
-            node_trace(node, TRACE_FORGET_ASKED, subject, forget_dead_us(node, subject) / 1000, 0);
-    } else if (kind == FORGET_MAY && node->now > asked->began + FORGET_VOTE_US) {
-        asked->round++;
-        asked->began = node->now;
-    }
-    ask.forget_ask.round = asked->round;
-    node_each_peer (node, TO_PLACED, id8)
-        if ((place_find(node->place, id8)->state != PLACE_OUT || is_ownerless) &&
-            !node_forget_agrees(node, id8, kind))
-            (void)node_send_plain(node, id8, &ask);
-}
-
 /* Promises to agree to nothing else for a while. The promise is new if the peer has died again,
  * even if the layout has returned to that of the last one. */
 static void forget_promise(struct node *node, uint64_t subject)
 {
     if (node->state.forget->acked != subject ||
         node->state.forget->acked_layout != place_layout(node->place) ||
-        forget_dead_us(node, subject) < node->now - node->state.forget->acked_at)
+        node_forget_dead_us(node, subject) < node->now - node->state.forget->acked_at)
         node->state.forget->acked_at = node->now;
     node->state.forget->acked = subject;
     node->state.forget->acked_layout = place_layout(node->place);
@@ -236,11 +166,6 @@ void node_forget_put(struct node *node, uint64_t subject, bool is_told)
     node_loss_check(node); /* only here: a peer that learns of it may have an incomplete list */
 }
 
-bool node_forget_is_blind(struct node *node)
-{
-    return node->place && !node_has_majority(node, forget_is_alive);
-}
-
 enum status node_forget_now(struct node *node, uint64_t id8)
 {
     const struct place_record *record = node->place ? place_find(node->place, id8) : NULL;
@@ -269,7 +194,7 @@ static uint64_t forget_choose(struct node *node)
             view->rank < RANK_DEAD)
             continue;
         if (node->state.forget->has_majority &&
-            forget_dead_us(node, id_prefix(&record->id)) < after)
+            node_forget_dead_us(node, id_prefix(&record->id)) < after)
             continue;
         if (!first || view->since < first->since)
             first = view;

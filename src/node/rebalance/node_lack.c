@@ -57,6 +57,11 @@ static bool lack_is_only_replica(struct node *node, uint32_t partition)
     return owners.base_count == 1 && node_is_in_base(node, &owners);
 }
 
+bool node_has_lost_rows(const struct node *node)
+{
+    return node->state.move->has_lost_rows;
+}
+
 /* Recovery cannot bring back what no other peer has. A store in memory is expected to lose it.
  * The settings of a namespace may arrive after its partitions count as recovered. */
 static void lack_report_loss(struct node *node)
@@ -68,7 +73,7 @@ static void lack_report_loss(struct node *node)
         node_history_note_loss(node, node->lost_classes & ~node->state.move->noted_classes);
         node->state.move->noted_classes = node->lost_classes;
     }
-    if (node->has_lost_rows || node->lost_classes == 0 || node->ports.store.is_immediate)
+    if (node_has_lost_rows(node) || node->lost_classes == 0 || node->ports.store.is_immediate)
         return;
     for (uint32_t i = 0; i < place_spaces_count(node->spaces); i++) {
         const struct space_record *record = place_spaces_at(node->spaces, i);
@@ -77,7 +82,7 @@ static void lack_report_loss(struct node *node)
     }
     if (!(used & node->lost_classes))
         return;
-    node->has_lost_rows = true;
+    node->state.move->has_lost_rows = true;
     node_trace(node, TRACE_ROWS_LOST, 0, 0, 0);
     swim_renew(node->swim, node->now);
 }

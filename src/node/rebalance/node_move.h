@@ -92,6 +92,8 @@ bool node_gc_left_is_old(struct node *node, uint64_t peer, uint32_t partition);
 
 /* Where something is strong and this peer lost promises, it begins another life on the list. */
 void node_lack_follow(struct node *node);
+/* Returns whether this process has found that rows were lost on all their replicas. */
+bool node_has_lost_rows(const struct node *node);
 
 /* --- node_marks.c */
 

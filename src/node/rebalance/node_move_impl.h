@@ -18,7 +18,7 @@ struct node_move {
     uint64_t marks_factors;            /* place_factors when the marks were last reset */
     instant placed_at;                 /* when this peer became JOINING or LEAVING */
     uint64_t new_owner_of;             /* the peer by whose move it may own more; 0: none */
-    bool is_leave_done;
+    bool is_leave_done, has_lost_rows;
     uint64_t life_write;   /* the last write when it lost promises */
     uint8_t noted_classes; /* those of node->lost_classes that history knows of */
 };
@@ -34,7 +34,8 @@ void node_drop_step(struct node *node);
 /* node_farewell.c */
 void node_farewell(struct node *node);
 
-/* node_forget.c */
+/* node_forget_ask.c */
+uint64_t node_forget_dead_us(struct node *node, uint64_t id8);
 bool node_forget_agrees(struct node *node, uint64_t id8, unsigned kind);
 void node_forget_ask(struct node *node, unsigned kind, uint64_t subject);
 

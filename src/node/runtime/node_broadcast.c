@@ -4,6 +4,7 @@
 #define RETRY_US INSTANT_MS(400) /* then another contact of a silent subtree is asked too */
 #define POLL_US INSTANT_S(1)
 #define REPLY_HEAD 12u
+#define NEWS_MAX 64 /* members that are told of a change at once */
 
 uint64_t node_next_peer(struct node *node, enum audience audience, uint64_t *at)
 {
@@ -24,6 +25,30 @@ void node_send_each(struct node *node, enum audience audience, const struct mess
 {
     node_each_peer (node, audience, id8)
         (void)node_send_plain(node, id8, message);
+}
+
+/* What fits goes by datagram where no link stands: fifty handshakes are not quick, least of all
+ * while fifty peers start. What is lost the digest on pings mends. */
+static void send_news(struct node *node, const struct swim_view *view,
+                      const struct message *message)
+{
+    uint64_t id8 = id_prefix(&view->id);
+    const struct node_peer *peer = node_peer(node, id8);
+    bool may_fit = wire_message_carriers(message->kind) & WIRE_CARRIER_DATAGRAM;
+
+    if (may_fit && !(peer && peer->link && peer->link->state == LINK_READY))
+        node_send_datagram(node, id8, &view->address, message, 1);
+    else
+        (void)node_send_plain(node, id8, message);
+}
+
+void node_send_all(struct node *node, const struct message *message)
+{
+    uint32_t told = 0;
+
+    node_each_peer (node, TO_LIVE, id8)
+        if (told++ < NEWS_MAX)
+            send_news(node, swim_find(node->swim, id8), message);
 }
 
 /* --- asking */
@@ -90,12 +115,12 @@ static void broadcast_check(struct node *node, struct node_task *task)
 
 void node_broadcast_start(struct node *node, struct node_task *task,
                           const struct broadcast_kind *kind, struct broadcast_scope scope,
-                          uint64_t wait_us, const struct message *question)
+                          const struct message *question)
 {
     struct node_broadcast state = {.kind = kind, .scope = scope};
 
-    if (task)
-        task->deadline = instant_min(task->deadline, node->now + wait_us);
+    if (task && kind->wait_us)
+        task->deadline = instant_min(task->deadline, node->now + kind->wait_us);
     node_each_peer (node, TO_REACHABLE, id8) {
         if (id8_prefix(id8, node->self) < scope.near)
             continue;
@@ -176,6 +201,15 @@ void node_broadcasts_check(struct node *node, const struct broadcast_kind *kind)
         if (node_broadcast_find(node, kind, task->id))
             broadcast_check(node, task);
     }
+}
+
+uint32_t node_broadcast_count(uint32_t subtrees)
+{
+    uint32_t count = 0;
+
+    for (; subtrees != 0; subtrees &= subtrees - 1)
+        count++;
+    return count;
 }
 
 void node_broadcast_keep(struct node_task *task, uint64_t peer, struct slice reply)

@@ -24,13 +24,17 @@ uint64_t node_next_peer(struct node *node, enum audience audience, uint64_t *at)
     for (uint64_t id8##_at = 0, id8; (id8 = node_next_peer(node, audience, &id8##_at)) != 0;)
 /* Sends a message over links, and expects no reply. */
 void node_send_each(struct node *node, enum audience audience, const struct message *message);
+/* Announces a change to the live members, by datagram where there is no link. The digests on pings
+ * repair what is lost. */
+void node_send_all(struct node *node, const struct message *message);
 
 /* --- broadcasts */
 
 struct broadcast_kind {
+    uint64_t wait_us; /* for the replies, at most; 0: until the task's deadline */
     /* Sends the question with node_broadcast_send. `span` is 0 for a member, and bucket + 2 for a
      * contact. `question` is the one of node_broadcast_start, and NULL in a retry. If `ask` is
-     * NULL, that message is sent as it is. */
+     * NULL, that message is sent as it is, and the scope must have no subtrees. */
     bool (*ask)(struct node *node, struct node_task *task, uint64_t to, unsigned span,
                 const struct message *question);
     /* Must end the task, or start or extend the broadcast. */
@@ -63,7 +67,7 @@ struct node_broadcast {
  * task, it does not wait for the replies. */
 void node_broadcast_start(struct node *node, struct node_task *task,
                           const struct broadcast_kind *kind, struct broadcast_scope scope,
-                          uint64_t wait_us, const struct message *question);
+                          const struct message *question);
 void node_broadcast_extend(struct node *node, struct node_task *task, uint64_t wait_us);
 bool node_broadcast_send(struct node *node, const struct node_task *task, uint64_t to,
                          const struct message *question);
@@ -75,6 +79,8 @@ struct node_task *node_broadcast_find(struct node *node, const struct broadcast_
                                       uint64_t request);
 /* Returns whether it waits for the subtree of a contact. */
 bool node_broadcast_awaits(const struct node *node, const struct node_task *task, uint64_t contact);
+/* Returns the number of subtrees in `pending` or `missing`. */
+uint32_t node_broadcast_count(uint32_t subtrees);
 /* Keeps a reply, which may also be this peer's own, for `finish`. */
 void node_broadcast_keep(struct node_task *task, uint64_t peer, struct slice reply);
 /* These count a reply, and call `finish` after the last one. */

@@ -80,3 +80,9 @@ bool node_row_is_misplaced(const struct node *node, struct slice row_key)
     return node->classes != 0 && store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK &&
            place_prefix_class(node->place, prefix) != node_class(node, ns);
 }
+
+struct prefix_cut node_cut(const struct node *node)
+{
+    return (struct prefix_cut){.bits = node->founding.partition_bits,
+                               .together = node->founding.replicas};
+}

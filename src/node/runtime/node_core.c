@@ -113,3 +113,21 @@ const struct tokens *node_tokens(const struct node *node)
 {
     return node->tokens;
 }
+
+bool node_is_current(const struct self_record *record)
+{
+    return (record->features & RELEASE_CURRENT) == RELEASE_CURRENT;
+}
+
+bool node_is_upgraded(const struct node *node)
+{
+    for (uint32_t i = 0; i < place_count(node->place); i++) {
+        const struct place_record *record = place_at(node->place, i);
+        const struct swim_view *view = swim_find(node->swim, id_prefix(&record->id));
+
+        if (record->state != PLACE_OUT && record->state != PLACE_GONE &&
+            !(view && node_is_current(view->record)))
+            return false;
+    }
+    return true;
+}

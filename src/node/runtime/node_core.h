@@ -576,8 +576,6 @@ bool node_send_plain(struct node *node, uint64_t to, const struct message *messa
 /* Answers a request of a peer. */
 void node_send_reply(struct node *node, uint64_t to, uint64_t request,
                      const struct message *message);
-/* News for everybody: members are told at once, the digest on pings reaches the rest. */
-void node_send_all(struct node *node, const struct message *message);
 
 /* --- node_space.c */
 

@@ -8,7 +8,7 @@
 #define NODE_NEAR 16u       /* slots for the peers that are looked up most often */
 #define NODE_BLOCKED_MAX 64 /* peers on the block list: a test cluster */
 
-/* What the engine itself refused (node_trust.c). */
+/* What the engine itself refused (node_store.c). */
 struct node_damage {
     bool is_found;  /* it is opened again once commits are through */
     unsigned count; /* openings for that reason, in a short time */

@@ -45,6 +45,27 @@ bool node_lacks(const struct node *node, uint32_t partition)
     return node->is_lacking && bitmap_has(node->state.lacking->own, partition);
 }
 
+void node_lack_damaged(struct node *node)
+{
+    node->is_damage_new = true;
+    node_lack_all(node);
+}
+
+void node_outdated(struct node *node, uint64_t boot_seen)
+{
+    node->is_outdated = true;
+    if (node->is_recovering)
+        return;
+    node_lack_all(node);
+    metric_add(&node->metrics, METRIC_INCIDENTS, 1);
+    node_trace(node, TRACE_IDENTITY_BEHIND, boot_seen, node->boot_counter, 0);
+}
+
+bool node_lacks_prefix(const struct node *node, uint64_t hash_prefix)
+{
+    return node->is_lacking && node_lacks(node, place_partition(node->place, hash_prefix));
+}
+
 void node_lack_end(struct node *node, uint32_t partition)
 {
     bitmap_clear(node->state.lacking->own, partition);

@@ -35,19 +35,6 @@ void node_place_tell(struct node *node, uint64_t id8, const struct place_record 
     (void)node_send_plain(node, id8, &message);
 }
 
-bool node_is_upgraded(const struct node *node)
-{
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-        const struct swim_view *view = swim_find(node->swim, id_prefix(&record->id));
-
-        if (record->state != PLACE_OUT && record->state != PLACE_GONE &&
-            !(view && node_is_current(view->record)))
-            return false;
-    }
-    return true;
-}
-
 bool node_is_booted(const struct node *node)
 {
     return node->is_booted && !node->awaits_lists;

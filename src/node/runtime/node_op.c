@@ -215,3 +215,9 @@ bool node_past_is_backup(const struct op *op)
 {
     return op->kind == OP_SCAN ? op->scan.is_backup : op->kind == OP_GET && op->kv.is_backup;
 }
+
+bool node_task_runs(const struct node_task *task)
+{
+    return task->kind == TASK_CLIENT || task->kind == TASK_OP || task->kind == TASK_RECORD ||
+           task->kind == TASK_SPAN;
+}

@@ -98,11 +98,6 @@ uint64_t node_any_down(struct node *node)
     return 0;
 }
 
-bool node_is_current(const struct self_record *record)
-{
-    return (record->features & RELEASE_CURRENT) == RELEASE_CURRENT;
-}
-
 bool node_is_too_old(const struct node *node, uint32_t features)
 {
     bool needs_current = node->spaces && place_spaces_had_together(node->spaces);

@@ -10,18 +10,6 @@
  * node_persist writes it when five of its ten seconds are left, and looks each second. */
 #define HLC_SLACK_MS 4000u
 
-void node_persist_row(struct node *node, struct store_row *row, struct slice key, struct slice body)
-{
-    struct blob *record = store_record_write(STORE_SYS, key, body);
-
-    ensure(record);
-    effects_hold_blob(node->fx, record);
-    *row = (struct store_row){.family = STORE_SYS,
-                              .may_use_reserve = true,
-                              .key = effects_copy(node->fx, key),
-                              .value = blob_slice(record)};
-}
-
 static void persist_named(struct node *node, struct store_row *row, const char *prefix,
                           const struct node_id *id, struct slice body)
 {
@@ -123,11 +111,6 @@ static uint32_t persist_founding(struct node *node, struct store_row *rows, stru
     node_persist_row(node, &rows[0], slice_text("founding"), founding);
     node_persist_row(node, &rows[1], slice_text("founding/copy"), founding);
     return 2;
-}
-
-void node_persist_soon(struct node *node)
-{
-    node->state.persist->is_dirty = true;
 }
 
 /* Stores the bound for promises that are kept in memory (node_strong_absent.c). It can never be

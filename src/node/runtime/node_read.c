@@ -80,12 +80,6 @@ struct store_range node_partition_rows(const struct node *node, uint32_t partiti
                                 .rows_max = SCAN_ROWS_MAX};
 }
 
-struct prefix_cut node_cut(const struct node *node)
-{
-    return (struct prefix_cut){.bits = node->founding.partition_bits,
-                               .together = node->founding.replicas};
-}
-
 void node_read_page(struct node *node, struct node_read *read, const struct store_range *range)
 {
     struct effect *effect = effects_push(node->fx, EFFECT_READ);

@@ -4,7 +4,6 @@
  * of one turn share a record, because sealing costs by the record more than by the byte. */
 #include "node_core_impl.h"
 
-#define NEWS_MAX 64        /* members told at once of a change */
 #define STREAM_OVERHEAD 64 /* bytes a sealed record may add: length, tag, stamp */
 
 /* What one datagram is to carry. */
@@ -236,30 +235,6 @@ void node_send_reply(struct node *node, uint64_t to, uint64_t request,
     struct frame head = {.flags = FRAME_REPLY, .priority = 1, .request = request};
 
     (void)node_send(node, to, &head, message);
-}
-
-/* What fits goes by datagram where no link stands: fifty handshakes are not quick, least of all
- * while fifty peers start. What is lost the digest on pings mends. */
-static void send_news(struct node *node, const struct swim_view *view,
-                      const struct message *message)
-{
-    uint64_t id8 = id_prefix(&view->id);
-    const struct node_peer *peer = node_peer(node, id8);
-    bool may_fit = wire_message_carriers(message->kind) & WIRE_CARRIER_DATAGRAM;
-
-    if (may_fit && !(peer && peer->link && peer->link->state == LINK_READY))
-        node_send_datagram(node, id8, &view->address, message, 1);
-    else
-        (void)node_send_plain(node, id8, message);
-}
-
-void node_send_all(struct node *node, const struct message *message)
-{
-    uint32_t told = 0;
-
-    node_each_peer (node, TO_LIVE, id8)
-        if (told++ < NEWS_MAX)
-            send_news(node, swim_find(node->swim, id8), message);
 }
 
 void node_flush(struct node *node, struct effects *effects)

@@ -223,7 +223,6 @@ struct node {
     bool is_life_due;        /* it has lost promises, and the placement list does not say so yet */
     bool has_unpurged;       /* a recovery has ended before all outdated partitions were purged */
     bool has_found_sequence; /* it had a commit sequence at the start, so it is not new */
-    bool has_lost_rows;      /* SELF_LOST_ROWS; until this process ends */
     bool awaits_lists;       /* it was damaged at the start, so it may lack tokens or settings */
     bool awaits_handoff;     /* of some partition (node_owed.c) */
     uint8_t lost_classes;    /* bits: replica classes of partitions that no peer could restore */

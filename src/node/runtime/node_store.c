@@ -422,5 +422,44 @@ static void io_close(struct node *node)
     pool_close(&io->reads);
 }
 
+void node_persist_row(struct node *node, struct store_row *row, struct slice key, struct slice body)
+{
+    struct blob *record = store_record_write(STORE_SYS, key, body);
+
+    ensure(record);
+    effects_hold_blob(node->fx, record);
+    *row = (struct store_row){.family = STORE_SYS,
+                              .may_use_reserve = true,
+                              .key = effects_copy(node->fx, key),
+                              .value = blob_slice(record)};
+}
+
+void node_persist_soon(struct node *node)
+{
+    node->state.persist->is_dirty = true;
+}
+
+/* --- damage the engine itself finds. A row that fails our own checksum has a name and
+ * can be repaired alone (node_quarantine.c); a block that fails the engine's is a hole in the
+ * store. */
+
+bool node_store_damaged(struct node *node)
+{
+    if (node->state.io->damage.is_found)
+        return true;
+    if (node->now >= node->state.io->damage.at + INSTANT_S(STORE_REPLACE_PERIOD_S))
+        node->state.io->damage.count = 0;
+    if (node->state.io->damage.count == STORE_REPLACE_MAX)
+        return false;
+    node->state.io->damage.count++;
+    node->state.io->damage.is_found = true;
+    node->state.io->damage.at = node->now;
+    metric_add(&node->metrics, METRIC_STORE_CORRUPT, 1);
+    metric_add(&node->metrics, METRIC_INCIDENTS, 1);
+    node_trace(node, TRACE_STORE_DAMAGED, 0, 0, 0);
+    node_store_reopen(node);
+    return true;
+}
+
 const struct node_subsystem node_io_subsystem = {
     .state_size = sizeof(struct node_io), .open = io_open, .close = io_close};

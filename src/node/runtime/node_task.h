@@ -235,6 +235,7 @@ struct task_handlers {
 
 /* Why an operation has been repeated (kv/node_retry.c, kv/node_session.c). */
 struct task_retry {
+    bool is_enabled;      /* for a child, which is then retried like a client's task */
     bool was_unreachable; /* an earlier attempt found no quorum */
     bool is_raised;       /* its session made the read stricter than was asked */
     bool is_behind;       /* and the owners that answered were behind the session */
@@ -309,7 +310,6 @@ struct node_task {
             node_task_done *done; /* of a child task; NULL: the outcome goes to a client or peer */
             uint64_t parent;      /* for `done`: the number of what the child works for, */
             uint32_t part;        /* and which part of that it does */
-            bool may_retry;       /* a child that is retried like a client's task (node_retry.c) */
             struct node_barrier barrier;
             struct task_retry retry;
             struct task_away away;

@@ -29,12 +29,6 @@ struct node_task *node_task_new(struct node *node, enum node_task_kind kind)
     return task;
 }
 
-bool node_task_runs(const struct node_task *task)
-{
-    return task->kind == TASK_CLIENT || task->kind == TASK_OP || task->kind == TASK_RECORD ||
-           task->kind == TASK_SPAN;
-}
-
 #define STEP(step) (1u << (step))
 #define STEPS_ROW (STEP(STEP_START) | STEP(STEP_LOAD)) /* looks at a row of ours */
 /* Any operation on a strong key, even a read, may have to wait for a Paxos round. So may any copy

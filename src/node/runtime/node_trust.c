@@ -5,27 +5,6 @@
  * counted yet, and what was read before a drop may be of another time. */
 #include "node_core_impl.h"
 
-void node_lack_damaged(struct node *node)
-{
-    node->is_damage_new = true;
-    node_lack_all(node);
-}
-
-void node_outdated(struct node *node, uint64_t boot_seen)
-{
-    node->is_outdated = true;
-    if (node->is_recovering)
-        return;
-    node_lack_all(node);
-    metric_add(&node->metrics, METRIC_INCIDENTS, 1);
-    node_trace(node, TRACE_IDENTITY_BEHIND, boot_seen, node->boot_counter, 0);
-}
-
-bool node_lacks_prefix(const struct node *node, uint64_t hash_prefix)
-{
-    return node->is_lacking && node_lacks(node, place_partition(node->place, hash_prefix));
-}
-
 bool node_is_counted(const struct node *node)
 {
     return node->phase == NODE_OPEN && node->unknown_count == 0;
@@ -67,26 +46,4 @@ struct slice node_sloppy_says(struct node *node, uint32_t partition,
 
     sync_ballot_write(sync_ballot(node->sync, partition), &out);
     return writer_done(&out);
-}
-
-/* --- damage the engine itself finds. A row that fails our own checksum has a name and
- * can be repaired alone (node_quarantine.c); a block that fails the engine's is a hole in the
- * store. */
-
-bool node_store_damaged(struct node *node)
-{
-    if (node->state.io->damage.is_found)
-        return true;
-    if (node->now >= node->state.io->damage.at + INSTANT_S(STORE_REPLACE_PERIOD_S))
-        node->state.io->damage.count = 0;
-    if (node->state.io->damage.count == STORE_REPLACE_MAX)
-        return false;
-    node->state.io->damage.count++;
-    node->state.io->damage.is_found = true;
-    node->state.io->damage.at = node->now;
-    metric_add(&node->metrics, METRIC_STORE_CORRUPT, 1);
-    metric_add(&node->metrics, METRIC_INCIDENTS, 1);
-    node_trace(node, TRACE_STORE_DAMAGED, 0, 0, 0);
-    node_store_reopen(node);
-    return true;
 }

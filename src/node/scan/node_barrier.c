@@ -40,7 +40,7 @@ static void barrier_send(struct node *node, struct node_barrier *barrier,
         return;
     }
     node_task_child(child, request->done, request->parent, request->until);
-    child->may_retry = true;
+    child->retry.is_enabled = true;
     barrier->open++;
     node_task_begin(node, child);
 }

@@ -47,7 +47,7 @@ bool node_txn_send_direct(struct node *node, struct node_task *task, struct node
     heap_remove(&node->timers, &task->timer.in_timers); /* the child has the same deadline */
     node_task_go(task, STEP_GROUP);
     node_task_child(child, direct_done, task->id, 0);
-    child->may_retry = true;
+    child->retry.is_enabled = true;
     node_txn_free(node, txn);
     node_task_begin(node, child);
     return true;

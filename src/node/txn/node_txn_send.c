@@ -114,7 +114,7 @@ static bool txn_send(struct node *node, struct node_txn *txn, uint32_t position,
     if (!child)
         return false;
     node_task_child(child, node_txn_responded, txn->number, position);
-    child->may_retry = true;
+    child->retry.is_enabled = true;
     txn->keys[position].is_applied = message->step == TXN_APPLY;
     txn->in_flight++;
     node_task_begin(node, child);
