@@ -23,7 +23,7 @@ enum edit_kind {
     /* A condition: the previous command replied `text`, or with NX anything but an error. If it is
      * false, the changes so far are discarded. */
     EDIT_IF_REPLY = 11,
-    /* Sets the metadata (op.h) of an existing value to `text`. Older peers lack it. */
+    /* Sets the metadata (op.h) of an existing value to `text`. */
     EDIT_META = 12,
     EDIT_KINDS = 13,
 };

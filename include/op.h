@@ -169,7 +169,7 @@ enum consistency {
 #define CONDITION_EXISTS 4u /* If-Match: * */
 #define CONDITION_ABSENT 8u /* If-None-Match: * */
 /* Makes the other conditions atomic among the writes of a key that have this bit, also if the key
- * is not strong (node_idempotency.c). The write replaces all siblings. Older peers ignore it. */
+ * is not strong (node_idempotency.c). The write replaces all siblings. */
 #define CONDITION_EXCLUSIVE 16u
 #define OP_ETAGS_MAX 8
 
@@ -228,7 +228,7 @@ static inline bool op_is_token(const struct dot *fence)
 enum op_retime {
     RETIME_NO,
     RETIME_READ,   /* it fails if that value has been replaced */
-    RETIME_CURRENT /* it then applies to the new value; older peers treat it as RETIME_READ */
+    RETIME_CURRENT /* it then applies to the new value */
 };
 
 /* Which version an OP_GET reads. */

@@ -28,7 +28,7 @@ enum status row_read(struct reader *in, struct row *row) MUST_USE;
 
 /* The record of an idempotent request is named by a hash under its cluster's secret seed, and holds
  * another such hash of the request. It also holds this struct, so that another cluster can use it.
- * Older peers neither write nor read that. */
+ * Records of version 0.1.0 lack it. */
 struct row_retry {
     struct hash16 request; /* that hash under ROW_RETRY_SEED */
     struct slice text;     /* the Idempotency-Key */

@@ -109,7 +109,7 @@ enum script_step {
 /* --- the queue of clients that wait to consume from a key (node_strong_queue.c) */
 
 /* A client's position in the queue. It travels among the steps of its requests, as a condition that
- * is always true, so older peers ignore it. */
+ * is always true. */
 struct txn_ticket {
     uint64_t number; /* chosen by the key's proposer; lower ones are served first; 0: no ticket */
     uint8_t flags;   /* TICKET_* bits */
@@ -126,8 +126,7 @@ struct txn_ticket {
 void txn_ticket_put(struct writer *out, struct txn_ticket own);
 struct txn_ticket txn_ticket_find(struct slice steps);
 
-/* The reply to a wait with `will_take` is one of these (u8) | ticket u64. That of an older peer is
- * empty. */
+/* The reply to a wait with `will_take` is one of these (u8) | ticket u64. */
 enum txn_wait_outcome {
     WAIT_WOKEN,
     WAIT_NOT_NEEDED, /* the client was admitted as soon as it arrived */

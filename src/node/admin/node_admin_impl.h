@@ -53,7 +53,7 @@ struct slice node_picture_tell(struct node *node, const struct message_mesh *ask
 
 /* node_spaces.c */
 /* node_spaces_tell says what this peer holds, node_spaces_show what all do. */
-struct slice node_spaces_tell(struct node *node, bool with_ttls);
+struct slice node_spaces_tell(struct node *node);
 void node_spaces_show(struct node *node, const struct node_task *task, struct result *result);
 /* node_spaces_total merges all reports into one, for a peer of another cell. */
 struct slice node_spaces_total(struct node *node, const struct node_task *task);

@@ -159,8 +159,6 @@ static void canvas_notes(struct canvas *canvas, struct reader *in)
 
 static void canvas_usage(struct mesh_usage *usage, struct reader *in)
 {
-    if (reader_left(in) < PICTURE_USAGE)
-        return;
     usage->cpu = read_u32(in);
     usage->memory = read_u64(in);
     usage->disk_free = read_u64(in);

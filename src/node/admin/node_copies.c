@@ -281,7 +281,7 @@ void node_copies_message(struct node *node, uint64_t peer, const struct message_
     write_u32(&out, told.partitions);
     for (unsigned i = 0; i < COPIES_LEVELS; i++)
         write_u64(&out, told.keys[i]);
-    if (told.audit > 0) /* older peers neither send nor read it */
+    if (told.audit > 0)
         write_u64(&out, told.audit);
     reply.mesh.basis = told.basis;
     reply.mesh.facts = writer_done(&out);

@@ -15,7 +15,7 @@
 
 #define MESH_WAIT_US INSTANT_S(1) /* for the answers of others */
 #define MESH_RETRIES_MAX 16u
-#define MESH_TTLS 1u     /* in `count` of a question about sizes */
+#define MESH_TTLS 1u     /* in `count` of a question about sizes; for peers of 0.2.0 */
 #define MESH_POLICIES 2u /* there too: send the history policies first */
 
 struct task_mesh {
@@ -50,8 +50,7 @@ static struct slice mesh_own(struct node *node, const struct message_mesh *ask)
 {
     if (ask->about == MESH_CHANNELS)
         return node_listeners_tell(node, ask->facts);
-    return ask->about == MESH_PICTURE ? node_picture_tell(node, ask)
-                                      : node_spaces_tell(node, ask->count > 0);
+    return ask->about == MESH_PICTURE ? node_picture_tell(node, ask) : node_spaces_tell(node);
 }
 
 static struct message mesh_question(struct node *node, const struct node_task *task)

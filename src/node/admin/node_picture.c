@@ -8,7 +8,7 @@
  *   u8 x (ns size u8 | ns | key size u16 | key | since u64)        conflicts
  *   u16 x (number u64 | rates)                                     samples
  *   u16 x (number u64 | id8 | is_view u8 | rank u8 | accuser u64 | moved u32 | mended u32)  notes
- *   cpu u32 | memory u64 | disk free u64 | disk size u64           usage; older peers omit it
+ *   cpu u32 | memory u64 | disk free u64 | disk size u64           usage
  *
  * `rates` are reads u32 | writes u32 | errors u32 | median u32 | slow u32: thousandths a second,
  * and microseconds. What moves is bytes a second. */
@@ -19,7 +19,7 @@
 #define NAMED_SIZE_MAX 256u
 #define MEMBERS_MAX 2048u /* that are told of */
 
-/* Notes are read until too few bytes remain for another, so older peers ignore the usage. */
+/* Notes are read until too few bytes remain for another. */
 _Static_assert(PICTURE_USAGE < PICTURE_NOTE, "the usage must not be read as a note");
 
 static void picture_rates(struct writer *out, const struct mesh_sample *rates)

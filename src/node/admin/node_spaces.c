@@ -60,15 +60,15 @@ static uint64_t spaces_scale(uint64_t count, struct spaces_share share)
                                  (count % share.held * share.owned + share.held / 2) / share.held;
 }
 
-/* The first byte of a peer's answer. Older peers neither request nor send TTLs. */
+/* The first byte of a peer's answer. */
 #define SPACES_ESTIMATE 1u
-#define SPACES_TTLS 2u    /* each row ends with the two numbers of node_sizes_ttls */
+#define SPACES_TTLS 2u    /* always set: each row ends with the two numbers of node_sizes_ttls */
 #define SPACES_PARTIAL 4u /* the peer holds keys of namespaces that it does not count */
 #define SPACES_TOTAL 8u   /* it is the total of a subtree of cells */
 #define SPACES_ROW 33u    /* bytes of a row with TTLs, without its name */
 
 /* Future and former replicas hold extra copies. Their share is estimated and left out. */
-struct slice node_spaces_tell(struct node *node, bool with_ttls)
+struct slice node_spaces_tell(struct node *node)
 {
     struct writer all = effects_writer(node->fx, SIZES_FACTS_MAX);
     struct writer out = effects_writer(node->fx, SIZES_FACTS_MAX + 1);
@@ -80,7 +80,7 @@ struct slice node_spaces_tell(struct node *node, bool with_ttls)
     spaces_shares(node, shares);
     for (unsigned i = 0; i < PREFIX_CLASSES; i++)
         is_estimate |= shares[i].owned != shares[i].held;
-    write_u8(&out, (is_estimate ? SPACES_ESTIMATE : 0) | (with_ttls ? SPACES_TTLS : 0) |
+    write_u8(&out, (is_estimate ? SPACES_ESTIMATE : 0) | SPACES_TTLS |
                        (node_sizes_rest(node)->keys > 0 ? SPACES_PARTIAL : 0));
     node_sizes_write(node, &all);
     in = reader_over(writer_done(&all));
@@ -90,8 +90,6 @@ struct slice node_spaces_tell(struct node *node, bool with_ttls)
         write_sized8(&out, row.name);
         write_u64(&out, spaces_scale(row.keys, share));
         write_u64(&out, spaces_scale(row.bytes, share));
-        if (!with_ttls)
-            continue;
         write_u64(&out, spaces_scale(node_sizes_ttls(node, row.name, &row.ttl_total_s), share));
         write_u64(&out, spaces_scale(row.ttl_total_s, share));
     }
@@ -122,10 +120,8 @@ static uint32_t spaces_read(struct node *node, const struct node_task *task, boo
         result->spaces.is_counting |= (flags & SPACES_ESTIMATE) != 0;
         result->spaces.is_partial |= (flags & SPACES_PARTIAL) != 0;
         while (reader_left(&in) > 0 && node_sizes_read(&in, &row.name, &row.keys, &row.bytes)) {
-            if (flags & SPACES_TTLS) {
-                row.expiring = read_u64(&in);
-                row.ttl_total_s = read_u64(&in);
-            }
+            row.expiring = read_u64(&in);
+            row.ttl_total_s = read_u64(&in);
             if (slice_equal(row.name, slice_text(AUDIT_NAMESPACE)) ||
                 slice_equal(row.name, slice_text(SESSIONS_NAMESPACE)) ||
                 slice_equal(row.name, slice_text(RESP_NAMESPACE)) ||

@@ -5,9 +5,7 @@
  * clients have written since. So the failed attempt leaves its dot in the idempotency record, in
  * place of its claim, and the retry looks for that dot in a quorum read of the key.
  *
- *   ATTEMPT_VERSION u8 | hash of the request | is_exact u8 | gc u32 | actor u64 | stamp u64
- *
- * Older peers ignore this value, because it does not have the version of a claim or a result. */
+ *   ATTEMPT_VERSION u8 | hash of the request | is_exact u8 | gc u32 | actor u64 | stamp u64 */
 #include "node_request_impl.h"
 
 #define ATTEMPT_VERSION 2u

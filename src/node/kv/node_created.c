@@ -1,5 +1,5 @@
 /* node_created.c: carries META_CREATED and META_LOCK (op.h) from one value of a key to the next.
- * They are part of the client's metadata, so older peers, listings and backups pass them on. */
+ * They are part of the client's metadata, so listings and backups pass them on. */
 #include "node_request_impl.h"
 
 #define CREATED_FIELD_SIZE (3u + 8u)

@@ -49,9 +49,9 @@ bool node_record_failure(struct node *node, const struct op *op, struct slice ob
     return true;
 }
 
-/* Returns whether an outcome says "repeated" although the first attempt may have failed. Peers of
- * 27d4c119 record and replay such failures as successes. Their outcomes have a context, which newer
- * peers leave out. Only "the `then` branch of a table ran" is reliable from any peer. */
+/* Returns whether an outcome says "repeated" although the first attempt may have failed. Version
+ * 0.1.0 recorded such failures as successes. Its records have a context, which newer ones lack.
+ * Only "the `then` branch of a table ran" is reliable in any record. */
 bool node_record_is_unverified(struct node *node, const struct op *op,
                                const struct node_outcome *outcome)
 {

@@ -44,19 +44,6 @@ static void replica_ack(struct node *node, uint64_t to, uint64_t request, enum s
         replica_ack_alone(node, to, request, (struct message_put_ack){.status = (uint8_t)status});
 }
 
-/* All of the asker's object is durable here already. Older peers count those in a restore. */
-static void replica_knew(struct node *node, struct node_task *task)
-{
-    bool is_counted = task->kind == TASK_PUT && task->gc == GC_RESTORED && task->request != 0;
-
-    if (is_counted && task->origin != node->self) {
-        replica_ack_alone(node, task->origin, task->request, (struct message_put_ack){.known = 1});
-        node_task_end(node, task);
-        return;
-    }
-    node_replica_stored(node, task, STATUS_OK);
-}
-
 static void replica_answer(struct node *node, uint64_t to, uint64_t request, enum status status,
                            const struct replica_copy *copy)
 {
@@ -274,7 +261,7 @@ static void replica_merge(struct node *node, struct node_task *task, enum status
     if (is_known && !store_pending_get(node->pending, row_key)) {
         if (node->history.on_count > 0 && !slice_equal(row, replica_object(task)))
             node_retain_copy(node, task, replica_object(task), ours);
-        replica_knew(node, task);
+        node_replica_stored(node, task, STATUS_OK);
         return;
     }
     if (status == STATUS_OK && node_gc_is_purging(node, task->hash_prefix))

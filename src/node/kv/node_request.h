@@ -151,8 +151,7 @@ void node_quorum_answered(struct node *node, uint64_t peer, const struct frame *
 
 /* --- node_replace.c */
 
-/* How long a restored chunk is safe from being deleted as an orphan. Older peers wait that long
- * for every chunk. */
+/* How long a restored chunk is safe from being deleted as an orphan. */
 #define CHUNK_YOUNG_MS 3600000u
 #define PAGES_REPLACE 1u /* the number of every restore, for pages */
 /* What a restore does with one row of an eventually consistent namespace. */

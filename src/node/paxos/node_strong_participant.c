@@ -13,9 +13,9 @@
  *
  * A large deletion (docs/internals/transactions.md#large-deletions) has no record, because a lock
  * would rewrite each value. LOCK deletes the value in the same write, and APPLY only unlocks. If
- * APPLY finds every lock in place, no client has seen a partial deletion. An older peer takes an
- * ordinary lock and deletes the key at APPLY, which is just as correct. So does every peer in a
- * namespace with history, where all keys must get the same time. */
+ * APPLY finds every lock in place, no client has seen a partial deletion. In a namespace with
+ * history, all keys must get the same time, so a peer takes an ordinary lock and deletes the key at
+ * APPLY. */
 #include "node_strong_impl.h"
 #include "table.h"
 

@@ -257,7 +257,7 @@ void node_clock_tell(const struct node *node, struct message_ack *ack)
     const struct node_clock *clock = &node->clocks;
     bool is_contesting = clock->contested && node->now < clock->contested + CONTEST_US;
 
-    ack->wall = clock->wall_ms > 0 ? clock->wall_ms : 1; /* older versions send 0 */
+    ack->wall = clock->wall_ms > 0 ? clock->wall_ms : 1; /* 0 means none */
     ack->voters = node->place ? (uint8_t)clock_members(node) : 0;
     ack->agreed = clock->is_known || is_contesting ? node_wall(node, ack->wall) : 0;
 }

@@ -20,8 +20,7 @@
 
 #define HISTORY_POLICIES_MAX (NAMESPACES_MAX + 64u)
 /* A policy that is never on, and has the name of no namespace. Its `lost` is when the cluster last
- * lost acknowledged writes, and rises with each loss, whatever the clock shows. Older peers store
- * it and pass it on like any other. */
+ * lost acknowledged writes, and rises with each loss, whatever the clock shows. */
 #define HISTORY_LOSS_RECORD "*"
 #define HISTORY_MARKS_MAX 128u
 #define HISTORY_AHEAD_MS 1000u  /* peers correct their wall clocks if they differ by more */

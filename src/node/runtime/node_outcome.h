@@ -6,7 +6,7 @@
 #include "op.h"
 
 #define OUTCOME_ABSENT_MAX 3 /* so many owners are named in an error */
-#define OUTCOME_FINAL 4u /* `is_final` in the outcome field of OP_REPLY; older peers ignore it */
+#define OUTCOME_FINAL 4u     /* `is_final` in the outcome field of OP_REPLY */
 
 /* What became of an operation, before it is told to a client or to the edge that asked. */
 struct node_outcome {

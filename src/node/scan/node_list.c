@@ -91,9 +91,8 @@ static void list_ask_all(struct node *node, struct node_task *task,
     request->deadline = node->now + (task->deadline - node->now) / 2 + 1;
 }
 
-/* Peers of older versions answer a script at its commit point, a moment before its keys change. So
- * transactions that began before the listing are waited for: FLUSHDB after RENAME finds the key.
- */
+/* A script that times out after its commit point is answered before its keys change. So a listing
+ * waits for transactions that began before it: FLUSHDB after RENAME finds the key. */
 static void list_awaits(struct node *node, struct node_task *task,
                         struct quorum_list_request *request)
 {

@@ -10,8 +10,7 @@
  * Rows without a rate invalidate a slot of the proxy's cache, and must reach every peer. Each slot
  * has the version at which it last changed, so the backlog has a fixed size. A peer is sent all
  * slots newer than the version it acknowledged, followed by a marker row with the current version.
- * Links deliver in order, so the echo of the marker acknowledges them. Older peers echo it as they
- * do any row with a rate.
+ * Links deliver in order, so the echo of the marker acknowledges them.
  *
  * With cells, each other subtree of cells has a backlog too. It goes to one contact, which passes
  * the slots on as its own. A client's bucket is in the cell with the prefix of its name; a contact
