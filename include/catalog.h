@@ -321,6 +321,9 @@ void catalog_forget(struct catalog *catalog, catalog_drop *drop, void *context);
  * are not among them. catalog_first is the index of the first one whose name is not less. */
 uint32_t catalog_count(const struct catalog *catalog);
 const struct catalog_instance *catalog_at(const struct catalog *catalog, uint32_t index);
+#define catalog_each(item, all)                                                                    \
+    each_indexed(const struct catalog_instance, item, catalog_count(all),                          \
+                 catalog_at(all, item##_at))
 uint32_t catalog_first(const struct catalog *catalog, struct slice name);
 /* catalog_routes and catalog_route walk the routes by service, then by id. */
 uint32_t catalog_routes(const struct catalog *catalog);
@@ -377,6 +380,9 @@ unsigned catalog_checkers(const struct catalog *catalog, const struct catalog_in
 const struct catalog_peer *catalog_peer(const struct catalog *catalog, uint64_t id8);
 uint32_t catalog_peer_count(const struct catalog *catalog);
 const struct catalog_peer *catalog_peer_at(const struct catalog *catalog, uint32_t index);
+#define catalog_peer_each(item, all)                                                               \
+    each_indexed(const struct catalog_peer, item, catalog_peer_count(all),                         \
+                 catalog_peer_at(all, item##_at))
 /* catalog_peer_is_gone returns whether a peer was removed and has no instances or node checks left.
  * Clients no longer see such a peer. */
 bool catalog_peer_is_gone(const struct catalog *catalog, const struct catalog_peer *peer);

@@ -20,6 +20,14 @@ static inline bool list_is_empty(const struct list *list)
 {
     return list->next == list;
 }
+static inline size_t list_count(const struct list *head)
+{
+    size_t count = 0;
+
+    for (const struct list *link = head->next; link != head; link = link->next)
+        count++;
+    return count;
+}
 /* list_push_back and list_push_front insert a link that is in no list. */
 static inline void list_push_back(struct list *head, struct list *link)
 {
@@ -62,11 +70,25 @@ static inline void list_take_all(struct list *into, struct list *from)
 
 /* list_entry gives the struct that holds `link` as its field `member`. */
 #define list_entry(link, type, member) ((type *)(void *)((char *)(link)-offsetof(type, member)))
-/* list_for_each visits links; the visited one must not be removed. The _safe form allows it. */
-#define list_for_each(head, link)                                                                  \
-    for (struct list *link = (head)->next; link != (head); link = link->next)
-#define list_for_each_safe(head, link)                                                             \
-    for (struct list *link = (head)->next, *link##_next = link->next; link != (head);              \
-         link = link##_next, link##_next = link->next)
+
+/* Returns the item that a link is part of, or NULL for the head. */
+static inline void *list_item(const struct list *head, struct list *link, size_t offset)
+{
+    return link == head ? NULL : (char *)link - offset;
+}
+
+/* list_each visits the items that are linked by `member`. Only with list_each_safe may the body
+ * remove the current item. */
+#define list_after(head, link, type, member) list_item(head, (link)->next, offsetof(type, member))
+#define list_each(type, item, head, member)                                                        \
+    for (type *item = list_after(head, head, type, member); item;                                  \
+         item = list_after(head, &item->member, type, member))
+#define list_each_safe(type, item, head, member)                                                   \
+    for (type *item = list_after(head, head, type, member), *item##_next = NULL;                   \
+         item && (item##_next = list_after(head, &item->member, type, member), true);              \
+         item = item##_next)
+/* list_drain removes each item before the body sees it, until the list is empty. */
+#define list_drain(type, item, head, member)                                                       \
+    for (type * item; (item = list_after(head, head, type, member)) && list_pop_front(head);)
 
 #endif

@@ -94,6 +94,8 @@ const struct place_record *place_find(const struct place *place, uint64_t id8);
 /* place_count and place_at walk all records, OUT included, in id order. */
 uint32_t place_count(const struct place *place);
 const struct place_record *place_at(const struct place *place, uint32_t index);
+#define place_each(item, all)                                                                      \
+    each_indexed(const struct place_record, item, place_count(all), place_at(all, item##_at))
 /* place_layout returns the hash over all that says who owns a key: the records that are not OUT
  * (state, weight, host, zone, id) and the classes of replicas. 0 for an empty list. */
 uint64_t place_layout(struct place *place);
@@ -222,6 +224,9 @@ bool place_spaces_has_room(const struct place_spaces *spaces, struct slice name)
 const struct space_record *place_spaces_find(const struct place_spaces *spaces, struct slice name);
 uint32_t place_spaces_count(const struct place_spaces *spaces);
 const struct space_record *place_spaces_at(const struct place_spaces *spaces, uint32_t index);
+#define place_spaces_each(item, all)                                                               \
+    each_indexed(const struct space_record, item, place_spaces_count(all),                         \
+                 place_spaces_at(all, item##_at))
 /* place_spaces_name_hash stands for a name in TABLE. */
 uint64_t place_spaces_name_hash(const struct place_spaces *spaces, struct slice name);
 /* place_spaces_digest is the part of the list in the table digest, a sum as place_digest is. */

@@ -27,5 +27,8 @@ uint32_t pool_used(const struct pool *pool);
  * pool_at of a free slot gives its memory all the same. */
 uint32_t pool_index(const struct pool *pool, const void *item);
 void *pool_at(const struct pool *pool, uint32_t index);
+/* pool_each visits all slots, free ones too. */
+#define pool_each(type, item, pool)                                                                \
+    each_indexed(type, item, (pool)->capacity, pool_at(pool, item##_at))
 
 #endif

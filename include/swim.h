@@ -172,6 +172,8 @@ const struct swim_view *swim_find(const struct swim *swim, uint64_t id8);
  * ids, index below swim_count. */
 uint32_t swim_count(const struct swim *swim);
 const struct swim_view *swim_at(const struct swim *swim, uint32_t index);
+#define swim_each(item, all)                                                                       \
+    each_indexed(const struct swim_view, item, swim_count(all), swim_at(all, item##_at))
 /* swim_alive_count counts members that are ALIVE or SUSPECT, self included. */
 uint32_t swim_alive_count(const struct swim *swim);
 /* swim_own_record returns our signed record, empty before swim_start. Valid until the next call

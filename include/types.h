@@ -12,6 +12,14 @@
  */
 #define SCRATCH __attribute__((uninitialized))
 
+/* Loops with `item` set to `element`, an expression of the index item##_at. The inner loop runs
+ * once, and only declares `item`; after a `break`, item##_goes ends the outer loop too. */
+#define each_indexed(type, item, count, element)                                                   \
+    for (uint32_t item##_at = 0, item##_goes = 1; item##_goes-- && item##_at < (count);            \
+         item##_at++)                                                                              \
+        for (type *item = (element); !item##_goes; item##_goes = 1)
+#define array_each(type, item, array, count) each_indexed(type, item, count, &(array)[item##_at])
+
 /* Monotonic time in microseconds since some start of the driver's choosing. */
 typedef uint64_t instant;
 /* Nothing is due. Compare and combine instants with the functions below only. */

@@ -80,12 +80,9 @@ static void node_expire(struct node *node)
 
 static void node_cancel(struct node *node, ticket asker)
 {
-    for (uint32_t i = 0; i < node->tasks.capacity; i++) {
-        struct node_task *task = pool_at(&node->tasks, i);
-
+    pool_each (struct node_task, task, &node->tasks)
         if (task->id != 0 && task->kind == TASK_CLIENT && task->ticket == asker)
             task->is_cancelled = true; /* a write already sent goes on */
-    }
     node_call_hooks(cancel, node, asker);
 }
 

@@ -95,8 +95,7 @@ static int apply_run(const struct apply *apply, size_t total)
     size_t done = 0;
 
     for (unsigned phase = 0; phase <= 3; phase++)
-        for (size_t i = 0; i < apply->count; i++) {
-            const struct apply_entry *entry = &apply->entries[i];
+        array_each (const struct apply_entry, entry, apply->entries, apply->count) {
             int code;
 
             if (apply_phase(entry) != phase || !cli_apply_is_change(entry))

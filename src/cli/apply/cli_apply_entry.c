@@ -22,9 +22,7 @@ struct apply_entry *cli_apply_add(struct apply *apply, enum apply_kind kind, uns
 
 void cli_apply_close(struct apply *apply)
 {
-    for (size_t i = 0; i < apply->count; i++) {
-        struct apply_entry *entry = &apply->entries[i];
-
+    array_each (struct apply_entry, entry, apply->entries, apply->count) {
         json_decref(entry->fields);
         json_decref(entry->fallbacks);
         json_decref(entry->lines);

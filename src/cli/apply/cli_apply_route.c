@@ -68,8 +68,7 @@ int cli_apply_routes_read(struct apply *apply)
 /* Returns the first entry that has an id, or that asks for it in the file; NULL: there is none. */
 static const struct apply_entry *route_owner(const struct apply *apply, const char *id)
 {
-    for (size_t i = 0; i < apply->count; i++) {
-        const struct apply_entry *entry = &apply->entries[i];
+    array_each (const struct apply_entry, entry, apply->entries, apply->count) {
         const char *wanted = entry->kind == APPLY_ROUTE ? cli_apply_text(entry, "id") : NULL;
 
         if (strcmp(wanted ? wanted : entry->id, id) == 0)

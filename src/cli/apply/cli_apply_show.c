@@ -126,14 +126,11 @@ json_t *cli_apply_json(const struct apply *apply)
 {
     json_t *changes = json_array();
 
-    for (size_t i = 0; i < apply->count; i++) {
-        const struct apply_entry *entry = &apply->entries[i];
-
+    array_each (const struct apply_entry, entry, apply->entries, apply->count)
         if (cli_apply_is_change(entry))
             (void)json_array_append_new(
                 changes, json_pack("{s:s, s:s, s:O?, s:O?, s:O*}", "kind", cli_apply_kind(entry),
                                    "name", entry->name, "before", entry->before, "after",
                                    entry->after, "files", entry->files));
-    }
     return changes;
 }

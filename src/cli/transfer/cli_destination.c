@@ -206,13 +206,10 @@ static const struct destination_entry *series_newest(const struct destination *d
 {
     const struct destination_entry *newest = NULL;
 
-    for (size_t i = 0; i < destination->count; i++) {
-        const struct destination_entry *entry = &destination->entries[i];
-
+    array_each (const struct destination_entry, entry, destination->entries, destination->count)
         if (entry_is_in_series(entry, series) &&
             (!newest || (newest->length == 0 && entry->number == newest->number)))
             newest = entry;
-    }
     return newest;
 }
 
@@ -225,9 +222,7 @@ int destination_newest(const struct destination *destination, const struct cli *
     for (size_t i = 0;
          cli->options[OPTION_VERIFY] && cli->options[OPTION_NS] && i < destination->count; i++)
         needs_own |= strcmp(destination->entries[i].ns, cli->options[OPTION_NS]) == 0;
-    for (size_t i = 0; i < destination->count; i++) {
-        const struct destination_entry *entry = &destination->entries[i];
-
+    array_each (const struct destination_entry, entry, destination->entries, destination->count) {
         if (!entry_is_selected(entry, cli) || (needs_own && !entry->ns[0]))
             continue;
         if (first && !entry_is_in_series(entry, first))

@@ -191,9 +191,7 @@ static bool import_fill(struct import *import)
 {
     bool is_busy = false;
 
-    for (unsigned i = 0; i < import->transfer_count; i++) {
-        struct import_transfer *transfer = &import->transfers[i];
-
+    array_each (struct import_transfer, transfer, import->transfers, import->transfer_count) {
         if (!transfer->is_busy && !import->is_alone &&
             import->next < import->source.records.count) {
             transfer->record = import->next++;
@@ -241,8 +239,7 @@ static void import_pass(struct import *import, const char *what)
 
 static bool import_transfers(struct import *import)
 {
-    for (unsigned i = 0; i < import->transfer_count; i++) {
-        struct import_transfer *transfer = &import->transfers[i];
+    array_each (struct import_transfer, transfer, import->transfers, import->transfer_count) {
         CURL *curl = transfer->curl ? transfer->curl : curl_easy_init();
 
         if (!curl)

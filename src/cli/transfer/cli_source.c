@@ -436,8 +436,7 @@ static int source_check_keys(const struct cli_source *source, bool has_lines)
     const char *fault = NULL;
     uint32_t line;
 
-    for (uint32_t i = 0; i < source->records.count; i++) {
-        const struct cli_record *record = &source->records.items[i];
+    array_each (const struct cli_record, record, source->records.items, source->records.count) {
         const char *found = source_key_fault(record);
 
         if (found && (!first || record->order < first->order)) {

@@ -31,12 +31,9 @@ static void save_take_page(struct backup_flow *flow, const struct result *result
     const struct result_scan *page = &result->scan;
 
     save->queue.size = save->queue_at = 0;
-    for (uint32_t i = 0; i < page->item_count; i++) {
-        const struct result_item *item = &page->items[i];
-
+    array_each (const struct result_item, item, page->items, page->item_count)
         if (backup_includes(item->ns))
             backup_append(flow, &save->queue, &(struct row){item->ns, item->key, item->object});
-    }
     save->later += page->later_count;
     save->has_misdated |= page->has_misdated;
     save->partition = page->partition;

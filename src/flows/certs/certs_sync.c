@@ -180,8 +180,7 @@ static bool sync_listed(struct flow *base, const struct result *result)
 
     if (result->status != STATUS_OK)
         return false;
-    for (uint32_t i = 0; i < result->list.item_count; i++) {
-        const struct result_item *item = &result->list.items[i];
+    array_each (const struct result_item, item, result->list.items, result->list.item_count) {
         struct cert_entry *entry;
 
         (void)snprintf(flow->key, sizeof flow->key, "%.*s", (int)item->key.size, item->key.data);

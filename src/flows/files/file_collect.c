@@ -318,8 +318,7 @@ static bool collect_listed(struct flow *flow, const struct result *result)
         return file_fail(&collect->base, result);
     collect->due.size = collect->due_at = 0;
     collect->is_last_page = true;
-    for (uint32_t i = 0; i < result->list.item_count; i++) {
-        const struct result_item *item = &result->list.items[i];
+    array_each (const struct result_item, item, result->list.items, result->list.item_count) {
         enum record_kind kind;
         struct slice bucket;
 

@@ -113,8 +113,7 @@ static bool list_records(struct flow *flow, const struct result *result)
 
     if (result->status != STATUS_OK)
         return file_fail(&list->base, result);
-    for (uint32_t i = 0; i < result->list.item_count; i++) {
-        const struct result_item *item = &result->list.items[i];
+    array_each (const struct result_item, item, result->list.items, result->list.item_count) {
         uint8_t id[FILE_ID_SIZE];
         struct manifest record;
         struct file_info info;

@@ -33,12 +33,9 @@ void proxy_copy_keep(struct proxy_copy *copy)
 
     if (copy->is_spoilt || copy->changes != page->changes || !page->cache->is_routed)
         return;
-    list_for_each_safe (&page->copies, link) {
-        struct proxy_copy *other = list_entry(link, struct proxy_copy, in_copies);
-
+    list_each_safe (struct proxy_copy, other, &page->copies, in_copies)
         if (other->is_mark || (!copy->is_mark && is_same_way(copy, other)) || ++count == COPIES_MAX)
             proxy_copy_forget(other);
-    }
     proxy_copy_fit(copy);
     copy->holders++;
     list_push_front(&page->copies, &copy->in_copies);
@@ -114,8 +111,8 @@ void proxy_page_drop(struct proxy_page *page)
 
 static void page_forget_copies(struct proxy_page *page)
 {
-    list_for_each_safe (&page->copies, link)
-        proxy_copy_forget(list_entry(link, struct proxy_copy, in_copies));
+    list_each_safe (struct proxy_copy, copy, &page->copies, in_copies)
+        proxy_copy_forget(copy);
 }
 
 void proxy_page_empty(struct proxy_page *page)
@@ -158,8 +155,8 @@ struct proxy_cache *proxy_cache_of(struct proxy *proxy, const struct catalog_ins
     uint64_t name = catalog_name(route->home, route->id);
     struct proxy_cache *cache;
 
-    list_for_each (&proxy->caches, link) {
-        cache = list_entry(link, struct proxy_cache, in_caches);
+    list_each (struct proxy_cache, other, &proxy->caches, in_caches) {
+        cache = other;
         if (cache->route == name && cache->stamp == route->stamp) {
             cache->is_routed = true;
             return cache;
@@ -183,30 +180,26 @@ struct proxy_cache *proxy_cache_of(struct proxy *proxy, const struct catalog_ins
 static void cache_empty(struct proxy_cache *cache)
 {
     bool is_routed = cache->is_routed;
-    struct list *link;
 
     cache->is_routed = true; /* it must not end below us */
-    while ((link = list_pop_front(&cache->recent)))
-        proxy_copy_forget(list_entry(link, struct proxy_copy, in_recent));
+    list_drain (struct proxy_copy, copy, &cache->recent, in_recent)
+        proxy_copy_forget(copy);
     cache->is_routed = is_routed;
     cache_end(cache);
 }
 
 void proxy_caches_sweep(struct proxy *proxy)
 {
-    list_for_each_safe (&proxy->caches, link) {
-        struct proxy_cache *cache = list_entry(link, struct proxy_cache, in_caches);
-
+    list_each_safe (struct proxy_cache, cache, &proxy->caches, in_caches)
         if (!cache->is_routed)
             cache_empty(cache);
-    }
 }
 
 uint64_t proxy_cached_bytes(const struct proxy *proxy)
 {
     uint64_t bytes = 0;
 
-    list_for_each (&proxy->caches, link)
-        bytes += list_entry(link, struct proxy_cache, in_caches)->used;
+    list_each (struct proxy_cache, cache, &proxy->caches, in_caches)
+        bytes += cache->used;
     return bytes;
 }

@@ -183,8 +183,7 @@ static void filter_write_fields(const struct proxy_filter *filter, const struct 
     const struct proxy_options *options = filter->options;
     bool is_weak = is_coded || (head->status == 304 && options->has_weak_tag);
 
-    for (unsigned i = 0; i < head->count; i++) {
-        const struct proxy_field *field = &head->fields[i];
+    array_each (const struct proxy_field, field, head->fields, head->count) {
         bool is_weakened = is_weak && text_is_word(field->name, "etag") &&
                            slice_has_prefix(field->value, slice_text("\""));
 

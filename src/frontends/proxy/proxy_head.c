@@ -356,9 +356,7 @@ bool proxy_authenticates_connection(const struct proxy_head *head)
 {
     static const char *const schemes[] = {"ntlm", "negotiate", "kerberos", "nego2"};
 
-    for (unsigned i = 0; i < head->count; i++) {
-        const struct proxy_field *field = &head->fields[i];
-
+    array_each (const struct proxy_field, field, head->fields, head->count) {
         if (!text_is_word(field->name, "authorization") &&
             !proxy_is_same_name(field->name, slice_text("proxy-authorization")))
             continue;

@@ -136,9 +136,7 @@ void proxy_way_write(const struct proxy_head *request, struct slice names, struc
     while (names.size > 0) {
         struct slice name = text_split(&names, '\n');
 
-        for (unsigned i = 0; i < request->count; i++) {
-            const struct proxy_field *field = &request->fields[i];
-
+        array_each (const struct proxy_field, field, request->fields, request->count) {
             if (!proxy_is_same_name(field->name, name) || proxy_is_hop_by_hop(request, field->name))
                 continue;
             if (service_name_compare(field->name, name) != 0) {

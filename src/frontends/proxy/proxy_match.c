@@ -62,9 +62,7 @@ static const struct proxy_route *route_find(const struct proxy *proxy, struct sl
 {
     const struct proxy_route *folder = NULL;
 
-    for (uint32_t i = 0; i < proxy->route_count; i++) {
-        const struct proxy_route *route = &proxy->routes[i];
-
+    array_each (const struct proxy_route, route, proxy->routes, proxy->route_count) {
         if (!host_matches(route->route.host, host))
             continue;
         if (route_matches(route, host, path))
@@ -141,14 +139,11 @@ static const struct proxy_route *route_find_strictly(const struct proxy *proxy, 
 
     if (usual && route_lacks_slash(usual, normal) && proxy_path_is_below(normal, target))
         return usual;
-    for (uint32_t i = 0; i < proxy->route_count; i++) {
-        const struct proxy_route *route = &proxy->routes[i];
-
+    array_each (const struct proxy_route, route, proxy->routes, proxy->route_count)
         if (host_matches(route->route.host, host) &&
             proxy_path_is_below(blob_slice(route->path), target) &&
             (!route->destination || route_matches(route, host, normal)))
             return route;
-    }
     return NULL;
 }
 
@@ -220,9 +215,7 @@ bool proxy_routes_visit(const struct proxy *proxy, struct proxy_head *head,
     if (own->route.strips_prefix && proxy_prefix_find(own, target, &size) && size < target.size)
         stripped = alias_path_of(proxy, search, host,
                                  slice_of(target.data + size, target.size - size), buffers[1]);
-    for (uint32_t i = 0; i < proxy->route_count; i++) {
-        const struct proxy_route *other = &proxy->routes[i];
-
+    array_each (const struct proxy_route, other, proxy->routes, proxy->route_count) {
         if (other == own || (other->service != own->service && other != sent.route) ||
             !(search->is_for_restrictions ? other->is_restricted : other->route.rate > 0) ||
             !host_matches(other->route.host, host))

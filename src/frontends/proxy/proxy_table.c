@@ -104,8 +104,8 @@ static void table_clear(struct proxy *proxy)
     proxy->service_count = proxy->route_count = 0;
     while ((at = map_next(&proxy->targets, at, NULL, &value)))
         ((struct proxy_target *)value)->is_known = false;
-    list_for_each (&proxy->caches, link)
-        list_entry(link, struct proxy_cache, in_caches)->is_routed = false;
+    list_each (struct proxy_cache, cache, &proxy->caches, in_caches)
+        cache->is_routed = false;
 }
 
 struct proxy_tally *proxy_tally_of(struct proxy *proxy, struct slice service)
@@ -220,9 +220,7 @@ static bool table_add_services(struct proxy *proxy, instant now)
     struct proxy_service *service = NULL;
 
     qsort(proxy->routes, proxy->route_count, sizeof(*proxy->routes), route_compare_services);
-    for (uint32_t i = 0; i < proxy->route_count; i++) {
-        struct proxy_route *route = &proxy->routes[i];
-
+    array_each (struct proxy_route, route, proxy->routes, proxy->route_count) {
         if (!service || service_name_compare(service->name, route->route.service) != 0) {
             service = &proxy->services[proxy->service_count++];
             service->name = route->route.service;

@@ -166,9 +166,7 @@ uint8_t proxy_shown_by(const struct proxy_head *request)
 {
     uint8_t shown = 0;
 
-    for (unsigned i = 0; i < request->count; i++) {
-        const struct proxy_field *field = &request->fields[i];
-
+    array_each (const struct proxy_field, field, request->fields, request->count) {
         if (field->known == PROXY_COOKIE && !is_our_cookie(field->value))
             shown |= SHOWN_COOKIE;
         if (text_is_word(field->name, "authorization"))

@@ -106,32 +106,26 @@ static struct proxy_part copy_part(const struct proxy_copy *copy, const struct p
 /* Whether answers of this page were for one client only a moment ago. */
 static bool page_is_marked(const struct proxy_page *page, instant now)
 {
-    list_for_each (&page->copies, link) {
-        const struct proxy_copy *copy = list_entry(link, struct proxy_copy, in_copies);
-
+    list_each (const struct proxy_copy, copy, &page->copies, in_copies)
         if (copy->is_mark && !copy->terms.is_kept && now - copy->since < MARK_US)
             return true;
-    }
     return false;
 }
 
 /* Whether a 304 has shown that the response to such a client could be cached. */
 static bool page_is_cacheable(const struct proxy_page *page, uint8_t shown)
 {
-    list_for_each (&page->copies, link) {
-        const struct proxy_copy *copy = list_entry(link, struct proxy_copy, in_copies);
-
+    list_each (const struct proxy_copy, copy, &page->copies, in_copies)
         if (copy->is_mark && copy->terms.is_kept && proxy_is_for(&copy->terms, shown))
             return true;
-    }
     return false;
 }
 
 /* Whether a page has had an answer for those who say who they are as this one does. */
 static bool page_is_for(const struct proxy_page *page, uint8_t shown)
 {
-    list_for_each (&page->copies, link)
-        if (proxy_is_for(&list_entry(link, struct proxy_copy, in_copies)->terms, shown))
+    list_each (struct proxy_copy, copy, &page->copies, in_copies)
+        if (proxy_is_for(&copy->terms, shown))
             return true;
     return shown == 0;
 }
@@ -159,9 +153,7 @@ static bool is_for_instance(const struct proxy_head *head)
 static void visit_find(struct proxy_visit *visit, const struct proxy_ask *ask)
 {
     visit->why = "uri-miss";
-    list_for_each (&visit->page->copies, link) {
-        struct proxy_copy *copy = list_entry(link, struct proxy_copy, in_copies);
-
+    list_each (struct proxy_copy, copy, &visit->page->copies, in_copies) {
         if (copy_fits(copy, ask, visit->shown)) {
             copy->holders++;
             visit->copy = copy;

@@ -275,12 +275,11 @@ static void check_tell(struct host_check *check)
 static void checks_on_lost(struct ev_loop *loop, ev_timer *watcher, int events)
 {
     struct host_checks *checks = watcher->data;
-    struct list *link;
 
     (void)loop;
     (void)events;
-    while ((link = list_pop_front(&checks->lost)))
-        check_tell(list_entry(link, struct host_check, in_checks));
+    list_drain (struct host_check, check, &checks->lost, in_checks)
+        check_tell(check);
 }
 
 /* The lines "name: value\r\n" of a registration. Those that say who sends a request are ours: a
@@ -567,10 +566,10 @@ void host_checks_close(struct host_checks *checks)
 {
     if (!checks)
         return;
-    list_for_each_safe (&checks->open, link)
-        check_delete(list_entry(link, struct host_check, in_checks));
-    list_for_each_safe (&checks->lost, link)
-        check_delete(list_entry(link, struct host_check, in_checks));
+    list_each_safe (struct host_check, check, &checks->open, in_checks)
+        check_delete(check);
+    list_each_safe (struct host_check, check, &checks->lost, in_checks)
+        check_delete(check);
     if (checks->multi)
         (void)checks->curl.multi_cleanup(checks->multi);
     ev_timer_stop(checks->config.loop, &checks->timer);

@@ -56,9 +56,7 @@ static void conn_end(struct h2_conn *conn)
 /* Ends the streams of those who have their answer and do not cease to send. */
 static void conn_look_told(struct h2_conn *conn)
 {
-    list_for_each (&conn->lanes, at) {
-        struct h2_lane *lane = list_entry(at, struct h2_lane, in_lanes);
-
+    list_each (struct h2_lane, lane, &conn->lanes, in_lanes) {
         if (lane->told == 0 ||
             !instant_is_due(instant_add(lane->told, H2_REST_US), conn->h2->host->now))
             continue;
@@ -75,9 +73,7 @@ static void conn_look_blocked(struct h2_conn *conn)
     const struct host *host = conn->h2->host;
     uint64_t timeout = INSTANT_MS(host_config_number(host->config, SETTING_HTTP_WRITE_TIMEOUT));
 
-    list_for_each (&conn->lanes, at) {
-        struct h2_lane *lane = list_entry(at, struct h2_lane, in_lanes);
-
+    list_each (struct h2_lane, lane, &conn->lanes, in_lanes) {
         if (!h2_lane_is_blocked(lane))
             lane->since = host->now;
         else if (nghttp2_session_get_stream_remote_window_size(conn->session, lane->id) > 0 &&
@@ -132,12 +128,9 @@ static void h2_on_look(struct ev_loop *loop, ev_timer *watcher, int events)
     struct host_h2 *h2 = watcher->data;
 
     (void)events;
-    list_for_each_safe (&h2->conns, at) {
-        struct h2_conn *conn = list_entry(at, struct h2_conn, in_conns);
-
+    list_each_safe (struct h2_conn, conn, &h2->conns, in_conns)
         if (!conn->is_call) /* whoever calls has a patience of his own */
             conn_look(conn);
-    }
     if (list_is_empty(&h2->conns))
         ev_timer_stop(loop, watcher);
 }
@@ -212,12 +205,9 @@ static instant conn_stalled_since(const struct h2_conn *conn)
 {
     instant since = conn->out.size > 0 ? conn->since : INSTANT_NEVER;
 
-    list_for_each (&conn->lanes, at) {
-        const struct h2_lane *lane = list_entry(at, struct h2_lane, in_lanes);
-
+    list_each (const struct h2_lane, lane, &conn->lanes, in_lanes)
         if (lane->since < since && h2_lane_is_blocked(lane))
             since = lane->since;
-    }
     return since;
 }
 
@@ -227,8 +217,7 @@ static bool h2_close_stalled(struct host_h2 *h2, const struct h2_conn *spared)
     struct h2_conn *worst = NULL;
     instant oldest = INSTANT_NEVER;
 
-    list_for_each (&h2->conns, at) {
-        struct h2_conn *conn = list_entry(at, struct h2_conn, in_conns);
+    list_each (struct h2_conn, conn, &h2->conns, in_conns) {
         instant since = conn == spared || conn->is_call ? INSTANT_NEVER : conn_stalled_since(conn);
 
         if (since < oldest) {
@@ -248,9 +237,7 @@ bool h2_lanes_reclaim(struct h2_conn *needy)
 
     if (h2->host->now < h2->reclaim_at)
         return false;
-    list_for_each (&h2->conns, at) {
-        struct h2_conn *conn = list_entry(at, struct h2_conn, in_conns);
-
+    list_each (struct h2_conn, conn, &h2->conns, in_conns) {
         if (!list_is_empty(&conn->idle)) {
             h2_lane_free(list_entry(conn->idle.prev, struct h2_lane, in_lanes));
             return true;
@@ -266,9 +253,7 @@ bool host_h2_yield(struct host_h2 *h2)
 {
     unsigned looks = 0;
 
-    list_for_each_safe (&h2->conns, at) {
-        struct h2_conn *conn = list_entry(at, struct h2_conn, in_conns);
-
+    list_each_safe (struct h2_conn, conn, &h2->conns, in_conns) {
         if (conn_is_idle(conn)) {
             h2_conn_free(conn);
             return true;
@@ -284,8 +269,8 @@ void host_h2_leave(struct host_h2 *h2)
     if (h2->is_leaving)
         return;
     h2->is_leaving = true;
-    list_for_each_safe (&h2->conns, at)
-        conn_leave(list_entry(at, struct h2_conn, in_conns));
+    list_each_safe (struct h2_conn, conn, &h2->conns, in_conns)
+        conn_leave(conn);
 }
 
 /* --- life */

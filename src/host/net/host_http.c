@@ -239,8 +239,8 @@ void host_http_flush(struct host_http *http)
     list_init(&now);
     while ((at = list_pop_front(&http->dirty)))
         list_push_back(&now, at);
-    while ((at = list_pop_front(&now)))
-        host_conn_flush(list_entry(at, struct host_conn, in_turn));
+    list_drain (struct host_conn, conn, &now, in_turn)
+        host_conn_flush(conn);
     http->host->is_restless |= host_admit_turn(&http->admit);
 }
 
@@ -307,8 +307,7 @@ void host_http_clients(void *context, edge_visit *visit, void *visitor)
 {
     const struct host *host = context;
 
-    list_for_each (&host->http->conns, at) {
-        const struct host_conn *conn = list_entry(at, struct host_conn, in_conns);
+    list_each (const struct host_conn, conn, &host->http->conns, in_conns) {
         struct edge_client client = {.from = conn->from,
                                      .is_tls = conn->is_tls,
                                      .age_ms = (host->now - conn->opened) / 1000u};
@@ -322,12 +321,9 @@ void host_http_closed(void *context, struct edge_conn *edge)
 {
     struct host *host = context;
 
-    list_for_each_safe (&host->http->conns, at) {
-        struct host_conn *conn = list_entry(at, struct host_conn, in_conns);
-
+    list_each_safe (struct host_conn, conn, &host->http->conns, in_conns)
         if (conn->edge == edge)
             host_conn_touch(conn);
-    }
     host->is_restless = true; /* so that the next turn sees it */
 }
 
@@ -392,8 +388,8 @@ bool host_http_drain(struct host_http *http)
     while (http->listener_count > 0)
         host_http_close_listener(http, &http->listeners[--http->listener_count]);
     host_h2_leave(http->h2);
-    list_for_each_safe (&http->conns, at)
-        host_http_let_go(http, list_entry(at, struct host_conn, in_conns));
+    list_each_safe (struct host_conn, conn, &http->conns, in_conns)
+        host_http_let_go(http, conn);
     return http->count + http->guest_count == 0;
 }
 
@@ -401,8 +397,8 @@ bool host_http_shed(struct host_http *http)
 {
     bool is_any = !list_is_empty(&http->conns);
 
-    list_for_each_safe (&http->conns, at)
-        host_conn_free(list_entry(at, struct host_conn, in_conns));
+    list_each_safe (struct host_conn, conn, &http->conns, in_conns)
+        host_conn_free(conn);
     return is_any;
 }
 

@@ -154,11 +154,9 @@ static void host_link_up(struct host_link *link)
 
 bool host_links_settle(struct host_links *links)
 {
-    struct list *at;
     bool is_busy = false;
 
-    while ((at = list_pop_front(&links->failed))) {
-        struct host_link *link = list_entry(at, struct host_link, in_failed);
+    list_drain (struct host_link, link, &links->failed, in_failed) {
         struct event event = {.kind = EVENT_LINK_DOWN};
 
         event.link.link = link->id;
@@ -257,13 +255,10 @@ static unsigned host_link_strangers(const struct host_links *links, const struct
 {
     unsigned count = 0;
 
-    list_for_each (&links->all, at) {
-        const struct host_link *link = list_entry(at, struct host_link, in_links);
-
+    list_each (const struct host_link, link, &links->all, in_links)
         count += host_link_is_inbound(link) && links->host->now - link->since < STRANGER_US &&
                  link->remote.family == from->family &&
                  memcmp(link->remote.ip, from->ip, sizeof from->ip) == 0;
-    }
     return count;
 }
 
@@ -379,8 +374,7 @@ void host_link_shut(struct host_links *links, link_id id)
 /* Keeps what the kernel did not take, from byte `skip` of the turn's parts on. */
 static void host_link_keep(struct host_link *link, size_t skip)
 {
-    for (unsigned i = 0; i < link->count; i++) {
-        const struct iovec *part = &link->parts[i];
+    array_each (const struct iovec, part, link->parts, link->count) {
         size_t over = skip < part->iov_len ? skip : part->iov_len;
 
         skip -= over;
@@ -414,15 +408,10 @@ static void host_link_flush(struct host_link *link)
 
 void host_links_flush(struct host_links *links)
 {
-    struct list *at;
-
     host_link_resume(links);
-    while ((at = list_pop_front(&links->dirty))) {
-        struct host_link *link = list_entry(at, struct host_link, in_dirty);
-
+    list_drain (struct host_link, link, &links->dirty, in_dirty)
         if (!link->is_failed && link->count != 0)
             host_link_flush(link);
-    }
 }
 
 /* --- life of the room */
@@ -457,8 +446,8 @@ void host_links_close(struct host_links *links)
 {
     if (!links)
         return;
-    list_for_each_safe (&links->all, at)
-        host_link_free(list_entry(at, struct host_link, in_links));
+    list_each_safe (struct host_link, link, &links->all, in_links)
+        host_link_free(link);
     for (unsigned i = 0; i < links->listener_count; i++) {
         ev_io_stop(links->host->loop, &links->listeners[i]);
         close(links->listeners[i].fd);

@@ -38,8 +38,8 @@ bool host_origin_is_full(struct host_origins *origins, const struct address *fro
     if (max == 0)
         return false;
     bare.port = 0;
-    list_for_each (chain, at) {
-        count += address_equal(&list_entry(at, struct host_origin, in_chain)->address, &bare);
+    list_each (struct host_origin, origin, chain, in_chain) {
+        count += address_equal(&origin->address, &bare);
         if (count == max)
             return true;
     }

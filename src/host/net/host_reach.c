@@ -12,13 +12,10 @@ bool host_may_reach(const struct host_config *config, const struct catalog *cata
 
     if (address_is_loopback(to))
         return true;
-    for (uint32_t i = 0; i < catalog_peer_count(catalog); i++) {
-        const struct catalog_peer *peer = catalog_peer_at(catalog, i);
-
+    catalog_peer_each (peer, catalog)
         if (peer->address.family == to->family &&
             memcmp(peer->address.ip, to->ip, sizeof to->ip) == 0)
             return true;
-    }
     for (unsigned i = 0; i < networks->count; i++) {
         struct host_network network;
 

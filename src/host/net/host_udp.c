@@ -170,8 +170,7 @@ static void host_udp_send_queued(struct host_udp_socket *socket)
 
 void host_udp_send(struct host_udp *udp, const struct address *to, struct slice bytes)
 {
-    for (unsigned i = 0; i < udp->count; i++) {
-        struct host_udp_socket *socket = &udp->sockets[i];
+    array_each (struct host_udp_socket, socket, udp->sockets, udp->count) {
         unsigned at = socket->count;
         socklen_t size = host_socket_to(to, socket->family, &socket->to[at]);
 

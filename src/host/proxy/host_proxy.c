@@ -66,9 +66,8 @@ static void proxy_on_next(struct ev_loop *loop, ev_timer *watcher, int events)
     (void)loop;
     (void)events;
     host_proxy_cache_next(proxy);
-    list_for_each_safe (&proxy->waits[PROXY_WAIT_TURN], link) {
-        struct host_proxy_client *client =
-            list_entry(link, struct host_proxy_client, timed.in_waits);
+    list_each_safe (struct host_proxy_client, client, &proxy->waits[PROXY_WAIT_TURN],
+                    timed.in_waits) {
         SCRATCH struct proxy_head head;
 
         if (misses == MISSES_MAX)
@@ -115,10 +114,7 @@ static void proxy_doubt(struct host_proxy *proxy, enum host_proxy_wait wait)
 {
     uint64_t after = INSTANT_MS(host_config_number(proxy->host->config, SETTING_PROXY_DOUBT_AFTER));
 
-    list_for_each_safe (&proxy->waits[wait], link) {
-        struct host_proxy_client *client =
-            list_entry(link, struct host_proxy_client, timed.in_waits);
-
+    list_each_safe (struct host_proxy_client, client, &proxy->waits[wait], timed.in_waits) {
         if (after == 0 ||
             !instant_is_due(instant_add(client->timed.since, after), proxy->host->now))
             return;
@@ -130,13 +126,9 @@ static void proxy_doubt(struct host_proxy *proxy, enum host_proxy_wait wait)
 /* A dead machine closes no connections, so its exchanges would wait for their timeout. */
 static void proxy_check_machines(struct host_proxy *proxy, enum host_proxy_wait wait)
 {
-    list_for_each_safe (&proxy->waits[wait], link) {
-        struct host_proxy_client *client =
-            list_entry(link, struct host_proxy_client, timed.in_waits);
-
+    list_each_safe (struct host_proxy_client, client, &proxy->waits[wait], timed.in_waits)
         if (client->server)
             host_proxy_server_check(client->server);
-    }
 }
 
 /* A burst of requests queues up TLS handshakes at an instance. So the default timeout restarts
@@ -170,13 +162,11 @@ static void proxy_expire(struct host_proxy *proxy, enum host_proxy_wait wait)
     struct list due;
 
     list_init(&due);
-    list_for_each_safe (&proxy->waits[wait], link) {
-        struct host_proxy_timed *timed = list_entry(link, struct host_proxy_timed, in_waits);
-
+    list_each_safe (struct host_proxy_timed, timed, &proxy->waits[wait], in_waits) {
         if (instant_is_due(instant_add(timed->since, proxy_timeout(proxy, timed)),
                            proxy->host->now)) {
-            list_remove(link);
-            list_push_back(&due, link);
+            list_remove(&timed->in_waits);
+            list_push_back(&due, &timed->in_waits);
         } else if (wait != PROXY_WAIT_ROUTE && wait != PROXY_WAIT_CONNECT) {
             break;
         }

@@ -55,10 +55,8 @@ void host_proxy_cache_late(struct host_proxy_client *client)
 
 void host_proxy_cache_look(struct host_proxy *proxy)
 {
-    list_for_each_safe (&proxy->waits[PROXY_WAIT_COPY], link) {
-        struct host_proxy_client *client =
-            list_entry(link, struct host_proxy_client, timed.in_waits);
-
+    list_each_safe (struct host_proxy_client, client, &proxy->waits[PROXY_WAIT_COPY],
+                    timed.in_waits) {
         if (!instant_is_due(instant_add(client->timed.since, SLOW_US), proxy->host->now))
             return;
         if (proxy_cache_is_slow(&client->visit))

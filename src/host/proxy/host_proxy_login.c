@@ -54,8 +54,9 @@ static void login_on_finished(struct ev_loop *loop, ev_async *watcher, int event
     (void)loop;
     (void)events;
     host_proxy_login_close(proxy);
-    list_for_each_safe (&proxy->waits[PROXY_WAIT_LOGIN], link)
-        host_proxy_client_turn(list_entry(link, struct host_proxy_client, timed.in_waits));
+    list_each_safe (struct host_proxy_client, client, &proxy->waits[PROXY_WAIT_LOGIN],
+                    timed.in_waits)
+        host_proxy_client_turn(client);
 }
 
 static bool login_start(struct host_proxy *proxy, const struct proxy_login *login)
@@ -77,16 +78,6 @@ static bool login_start(struct host_proxy *proxy, const struct proxy_login *logi
     return true;
 }
 
-static bool login_is_full(const struct host_proxy *proxy)
-{
-    unsigned count = 0;
-
-    list_for_each (&proxy->waits[PROXY_WAIT_LOGIN], link)
-        if (++count == LOGIN_WAITERS_MAX)
-            return true;
-    return false;
-}
-
 bool host_proxy_login_wait(struct host_proxy_client *client, const struct proxy_login *login)
 {
     struct host_proxy *proxy = client->proxy;
@@ -94,7 +85,9 @@ bool host_proxy_login_wait(struct host_proxy_client *client, const struct proxy_
     bool is_running = /* this very check, which ends the wait of all who share it */
         proxy->verifier && memcmp(proxy->verifier->login.key, login->key, sizeof login->key) == 0;
 
-    if (client->is_login_late || (!is_waiting && !is_running && login_is_full(proxy)) ||
+    if (client->is_login_late ||
+        (!is_waiting && !is_running &&
+         list_count(&proxy->waits[PROXY_WAIT_LOGIN]) >= LOGIN_WAITERS_MAX) ||
         (!proxy->verifier && !login_start(proxy, login)))
         return false;
     if (!is_waiting)

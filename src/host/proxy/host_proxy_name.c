@@ -48,8 +48,8 @@ static struct host_proxy_name *name_take(struct host_proxy *proxy, struct slice 
 {
     struct host_proxy_name *name = NULL, *oldest = NULL;
 
-    list_for_each (&proxy->names, link) {
-        name = list_entry(link, struct host_proxy_name, in_names);
+    list_each (struct host_proxy_name, other, &proxy->names, in_names) {
+        name = other;
         if (slice_equal(slice_text(name->text), text))
             return name;
         if (!oldest && !name->lookup)
@@ -90,8 +90,6 @@ enum status host_proxy_name_find(struct host_proxy *proxy, struct slice text,
 
 void host_proxy_names_close(struct host_proxy *proxy)
 {
-    struct list *link;
-
-    while ((link = list_pop_front(&proxy->names)))
-        name_free(list_entry(link, struct host_proxy_name, in_names));
+    list_drain (struct host_proxy_name, name, &proxy->names, in_names)
+        name_free(name);
 }

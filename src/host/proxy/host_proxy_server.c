@@ -155,13 +155,11 @@ static struct host_proxy_server *server_idle(struct proxy_target *target,
                                              const struct host_backend_options *options,
                                              bool is_careful)
 {
-    list_for_each_safe (&target->idle, link) {
-        struct host_proxy_server *server = list_entry(link, struct host_proxy_server, in_idle);
-
+    list_each_safe (struct host_proxy_server, server, &target->idle, in_idle) {
         if (!host_backend_matches(&server->backend, options))
             continue;
         if (!is_careful || host_backend_is_quiet(server)) {
-            list_remove(link);
+            list_remove(&server->in_idle);
             host_proxy_wait(server->proxy, &server->timed, PROXY_WAITS);
             return server;
         }

@@ -161,10 +161,10 @@ void host_work_stop(struct host_work *threads)
 {
     pthread_mutex_lock(&threads->lock);
     threads->is_stopping = true;
-    list_for_each (&threads->queued, link)
-        list_entry(link, struct host_task, in_tasks)->work->is_cancelled = true;
-    list_for_each (&threads->running, link)
-        list_entry(link, struct host_task, in_tasks)->work->is_cancelled = true;
+    list_each (struct host_task, task, &threads->queued, in_tasks)
+        task->work->is_cancelled = true;
+    list_each (struct host_task, task, &threads->running, in_tasks)
+        task->work->is_cancelled = true;
     pthread_mutex_unlock(&threads->lock);
     pthread_cond_broadcast(&threads->changed);
     while (threads->thread_count > 0)

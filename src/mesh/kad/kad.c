@@ -236,13 +236,10 @@ void kad_receive_find(struct kad *kad, instant now, const struct contact *from,
 static struct kad_query *kad_query_find(struct kad *kad, const struct contact *from,
                                         const struct kad_nodes *nodes)
 {
-    for (unsigned i = 0; i < KAD_QUERIES_MAX; i++) {
-        struct kad_query *query = &kad->queries[i];
-
+    array_each (struct kad_query, query, kad->queries, KAD_QUERIES_MAX)
         if (query->is_open && query->seq == nodes->seq && id_equal(&query->to.id, &from->id) &&
             id_equal(&query->target, &nodes->target))
             return query;
-    }
     return NULL;
 }
 

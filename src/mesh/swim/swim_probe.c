@@ -336,14 +336,11 @@ static int probe_relay_index(const struct swim_probe *probe, uint64_t id8)
 static struct swim_probe *probe_find(struct swim *swim, uint64_t from, uint32_t seq,
                                      uint64_t target)
 {
-    for (unsigned i = 0; i < SWIM_PROBES_MAX; i++) {
-        struct swim_probe *probe = &swim->probes[i];
-
+    array_each (struct swim_probe, probe, swim->probes, SWIM_PROBES_MAX)
         if (probe->kind != PROBE_FREE && probe->seq == seq &&
             swim->members[probe->slot].id8 == target &&
             (from == target || probe_relay_index(probe, from) >= 0))
             return probe;
-    }
     return NULL;
 }
 
@@ -436,9 +433,7 @@ void swim_refused(struct swim *swim, instant now, const struct address *address)
 {
     bool is_probed = false;
 
-    for (unsigned i = 0; i < SWIM_PROBES_MAX; i++) {
-        struct swim_probe *probe = &swim->probes[i];
-
+    array_each (struct swim_probe, probe, swim->probes, SWIM_PROBES_MAX) {
         if (probe->kind == PROBE_FREE || !probe_is_at(swim, probe->slot, address))
             continue;
         is_probed |= probe->kind == PROBE_OWN;

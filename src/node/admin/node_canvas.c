@@ -34,8 +34,7 @@ static void canvas_peers(struct canvas *canvas)
     struct node *node = canvas->node;
 
     canvas->peers = effects_alloc(node->fx, swim_count(node->swim) * sizeof(struct mesh_peer) + 1);
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
+    swim_each (view, node->swim) {
         enum member_rank rank = node_rank_told(node, view);
 
         if (rank != RANK_LEFT)

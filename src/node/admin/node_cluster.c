@@ -34,9 +34,7 @@ void node_query_member(struct node *node, const struct swim_view *view,
 static void query_peers_alive(struct node *node, struct result_cluster *cluster)
 {
     cluster->last_loss_ms = node_last_loss_ms(node);
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
-
+    swim_each (view, node->swim) {
         if (view->rank == RANK_ALIVE && view->record->flags & SELF_LOST_ROWS)
             cluster->lost_rows = node_peer_name(node, id_prefix(&view->id));
         if (view->rank == RANK_ALIVE && view->record->flags & SELF_FULL &&
@@ -48,8 +46,7 @@ static void query_peers_alive(struct node *node, struct result_cluster *cluster)
 /* Names those whose share nobody serves: they are given up, or wait for it; counts who is back. */
 static void query_away(struct node *node, struct result_cluster *cluster)
 {
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t id8 = id_prefix(&record->id);
 
         cluster->returned += (record->state == PLACE_OUT || record->state == PLACE_GONE) &&
@@ -138,8 +135,7 @@ void node_query_cluster(struct node *node, struct result *result)
 void node_view_convergence(const struct node *node, uint32_t *differing, uint32_t *age_s)
 {
     *differing = *age_s = 0;
-    list_for_each (&node->peer_list, link) {
-        const struct node_peer *peer = list_entry(link, struct node_peer, in_peers);
+    list_each (const struct node_peer, peer, &node->peer_list, in_peers) {
         uint64_t ago = (node->now - peer->synced_at) / 1000000u;
 
         if (peer->synced_at == 0 || node_rank(node, peer->id8) != RANK_ALIVE)

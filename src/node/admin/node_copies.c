@@ -107,8 +107,8 @@ static void copies_ask(struct node *node)
     if (node->state.copies->asked != 0 && node->now - node->state.copies->asked < ASK_US)
         return;
     if (node->now - node->state.copies->asked > KNOWN_US) /* the last replies are out of date */
-        list_for_each (&node->peer_list, link)
-            list_entry(link, struct node_peer, in_peers)->copies = (struct node_copies_told){0};
+        list_each (struct node_peer, peer, &node->peer_list, in_peers)
+            peer->copies = (struct node_copies_told){0};
     node->state.copies->asked = node->now;
     node_send_each(node, TO_REACHABLE, &ask);
 }
@@ -187,9 +187,7 @@ static struct node_copies_told copies_sum(struct node *node)
 {
     struct node_copies_told sum = copies_own(node);
 
-    list_for_each (&node->peer_list, link) {
-        const struct node_peer *peer = list_entry(link, struct node_peer, in_peers);
-
+    list_each (const struct node_peer, peer, &node->peer_list, in_peers) {
         if (peer->copies.basis != sum.basis || !node_peer_is_reachable(node, peer->id8))
             continue;
         sum.partitions += peer->copies.partitions;

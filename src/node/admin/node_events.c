@@ -25,9 +25,7 @@ static struct label events_name(const struct node *node, uint64_t id8)
     if (!found)
         return (struct label){0};
     name = found->record->name;
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
-
+    swim_each (view, node->swim) {
         if (id_prefix(&view->id) == id8 || !label_equal(&view->record->name, &name))
             continue;
         (void)snprintf(text, sizeof(text), "%.*s~%08x", (int)NAME_SIZE_MAX - 9, name.text,

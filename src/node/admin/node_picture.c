@@ -64,8 +64,7 @@ static void picture_flows(struct node *node, struct writer *out, uint64_t time_u
     uint16_t count = 0;
 
     write_u16(out, 0);
-    list_for_each (&node->peer_list, link) {
-        const struct node_peer *peer = list_entry(link, struct node_peer, in_peers);
+    list_each (const struct node_peer, peer, &node->peer_list, in_peers) {
         const struct node_flow *now = &peer->flows.now, *was = &peer->flows.marks[0];
 
         if (memcmp(now, was, sizeof(*now)) == 0 || count == picture_count(node))

@@ -8,9 +8,7 @@ static struct result_share *ring_shares(struct node *node, uint32_t *count)
     struct result_share *shares =
         effects_alloc(node->fx, (place_count(node->place) + 1) * sizeof(*shares));
 
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-
+    place_each (record, node->place) {
         if (record->state == PLACE_OUT || record->state == PLACE_GONE)
             continue;
         shares[*count] = (struct result_share){.id8 = id_prefix(&record->id),

@@ -13,13 +13,10 @@
 /* Tells whether somebody else stores something. */
 static bool weight_has_others(const struct node *node)
 {
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-
+    place_each (record, node->place)
         if (id_prefix(&record->id) != node->self && record->weight > 0 &&
             (record->state == PLACE_ACTIVE || record->state == PLACE_WEIGHING))
             return true;
-    }
     return false;
 }
 

@@ -173,8 +173,7 @@ bool node_collect_step(struct node *node, struct node_group *group)
 
 static void context_add(struct crdt_context *context, const struct crdt_object *object)
 {
-    for (unsigned i = 0; i < object->value_count; i++) {
-        const struct crdt_value *value = &object->values[i];
+    array_each (const struct crdt_value, value, object->values, object->value_count) {
         unsigned at = 0;
 
         if (value->stamp & 1)

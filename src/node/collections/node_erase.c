@@ -139,8 +139,7 @@ void node_erase_pause(struct node *node, bool is_paused)
  * value's original. The last key begins at `at`. */
 void node_erase_listed(struct node_group *group, const struct quorum_output *done)
 {
-    for (uint32_t i = 0; i < done->item_count; i++) {
-        const struct quorum_item *item = &done->items[i];
+    array_each (const struct quorum_item, item, done->items, done->item_count) {
         bool is_one = item->siblings == 1 && item->winner.kind == CRDT_VALUE;
         struct dot original = crdt_copy_original(&item->winner);
         uint8_t head[ERASE_HEAD_SIZE];

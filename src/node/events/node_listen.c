@@ -131,20 +131,14 @@ static struct node_tap *listen_find(const struct node_listener *listener,
                                     const struct node_channel *channel)
 {
     if (listener->counts[channel->kind] < channel->count) {
-        list_for_each (&listener->taps, at) {
-            struct node_tap *tap = list_entry(at, struct node_tap, in_listener);
-
+        list_each (struct node_tap, tap, &listener->taps, in_listener)
             if (tap->channel == channel)
                 return tap;
-        }
         return NULL;
     }
-    list_for_each (&channel->taps, at) {
-        struct node_tap *tap = list_entry(at, struct node_tap, in_channel);
-
+    list_each (struct node_tap, tap, &channel->taps, in_channel)
         if (tap->listener == listener)
             return tap;
-    }
     return NULL;
 }
 
@@ -235,9 +229,9 @@ static void node_listen_cancel(struct node *node, ticket asker)
     struct node_listener *listener = map_get(&channels->by_ticket, listen_key(&asker));
     uint32_t before = channels->delayed_count;
 
-    list_for_each_safe (&channels->delayed, at)
-        if (list_entry(at, struct listen_delayed, in_delayed)->ticket == asker)
-            listen_delayed_free(channels, list_entry(at, struct listen_delayed, in_delayed));
+    list_each_safe (struct listen_delayed, delayed, &channels->delayed, in_delayed)
+        if (delayed->ticket == asker)
+            listen_delayed_free(channels, delayed);
     if (listener)
         listener_free(channels, listener);
     if (listener || channels->delayed_count < before)
@@ -280,8 +274,7 @@ static void listen_end_all(struct node *node, struct node_listener *listener, en
     struct result_channel *rows = effects_alloc(node->fx, (most + 1) * sizeof(*rows));
 
     result->channels.items = rows;
-    list_for_each_safe (&listener->taps, at) {
-        struct node_tap *tap = list_entry(at, struct node_tap, in_listener);
+    list_each_safe (struct node_tap, tap, &listener->taps, in_listener) {
         enum listen_kind its = tap->channel->kind;
 
         if (kind != LISTEN_KINDS && its != kind)
@@ -379,11 +372,7 @@ bool node_listen_delay(struct node *node, const struct op *op, ticket asker)
 
 void node_listen_resume(struct node *node)
 {
-    struct list *at;
-
-    while ((at = list_pop_front(&node->state.channels->delayed))) {
-        struct listen_delayed *delayed = list_entry(at, struct listen_delayed, in_delayed);
-
+    list_drain (struct listen_delayed, delayed, &node->state.channels->delayed, in_delayed) {
         if (delayed->op.kind == OP_NOTIFY)
             node_notes_reply(node, &delayed->op, delayed->ticket);
         else
@@ -427,10 +416,10 @@ static uint32_t listen_hear(struct node *node, struct node_channel *channel,
         heard->pattern = effects_copy(node->fx, listen_name(channel));
     *result = (struct result){
         .kind = OP_PUBLISH, .status = status, .is_more = true, .publish.heard = heard};
-    list_for_each (&channel->taps, at) {
+    list_each (struct node_tap, tap, &channel->taps, in_channel) {
         struct effect *effect = effects_push(node->fx, EFFECT_REPLY);
 
-        effect->reply.ticket = list_entry(at, struct node_tap, in_channel)->listener->ticket;
+        effect->reply.ticket = tap->listener->ticket;
         effect->reply.result = result;
     }
     return channel->count;

@@ -96,9 +96,7 @@ static void notes_update(struct node *node)
     struct writer wanted = writer_over(buffer, sizeof(buffer));
     bool ticks = false;
 
-    for (uint32_t i = 0; i < channels->note_count; i++) {
-        struct node_note *note = &channels->notes[i];
-
+    array_each (struct node_note, note, channels->notes, channels->note_count) {
         ticks |= note->is_keys;
         if (note->is_keys)
             continue;
@@ -123,11 +121,8 @@ static void notes_flush_tracking(struct node *node)
     struct node_channels *channels = node->state.channels;
     bool is_degraded = false;
 
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-
+    place_each (record, node->place)
         is_degraded |= place_is_in_base(record->state) && !node_owner_is_up(node, record);
-    }
     for (uint32_t i = 0; is_degraded && i < channels->note_count; i++)
         if (channels->notes[i].is_keys)
             (void)node_listen_tell(node, LISTEN_KEYS, notes_ns(&channels->notes[i]), SLICE_NONE);
@@ -319,9 +314,7 @@ void node_notes_tell(struct node *node, uint64_t watch, const struct result *res
     const struct node_channels *channels = node->state.channels;
     enum key_event event = notes_event(result);
 
-    for (uint32_t i = 0; i < channels->note_count; i++) {
-        const struct node_note *note = &channels->notes[i];
-
+    array_each (const struct node_note, note, channels->notes, channels->note_count) {
         if (note->watch != watch)
             continue;
         if (note->is_keys)

@@ -40,9 +40,7 @@ unsigned node_notify_classes(struct node *node, struct slice ns)
     unsigned classes =
         channels->wanted && notify_lists(channels->wanted, ns) ? channels->classes : 0;
 
-    list_for_each_safe (&channels->receivers, at) {
-        struct node_peer *peer = list_entry(at, struct node_peer, notify.in_receivers);
-
+    list_each_safe (struct node_peer, peer, &channels->receivers, notify.in_receivers) {
         if (node->now > peer->notify.wanted_until)
             notify_forget(peer);
         else if (notify_lists(peer->notify.wanted, ns))
@@ -81,12 +79,9 @@ static void notify_send(struct node *node, const struct op *op, struct slice eve
         classes |= events.data[i] == KEY_EVENT_LOST ? ~0u : node_event_class(events.data[i]);
     if (channels->classes & classes && notify_lists(channels->wanted, op->ns))
         notify_deliver(node, &notify);
-    list_for_each (&channels->receivers, at) {
-        struct node_peer *peer = list_entry(at, struct node_peer, notify.in_receivers);
-
+    list_each (struct node_peer, peer, &channels->receivers, notify.in_receivers)
         if (peer->notify.classes & classes && notify_lists(peer->notify.wanted, op->ns))
             notify_send_one(node, peer, notify);
-    }
 }
 
 void node_notify_send(struct node *node, const struct op *op, struct slice events,
@@ -322,12 +317,9 @@ static void notify_confirm(struct node *node)
     channels->is_live = channels->wanted != NULL;
     node_listen_resume(node);
     /* A late confirmation must count as a gap, even if an earlier request is being served. */
-    list_for_each (&node->peer_list, at) {
-        struct node_peer *peer = list_entry(at, struct node_peer, in_peers);
-
+    list_each (struct node_peer, peer, &node->peer_list, in_peers)
         if (peer->notify.confirmed != channels->number && peer->notify.received != 0)
             peer->notify.received = NOTIFY_EXPECTED;
-    }
 }
 
 void node_notify_request(struct node *node, struct slice wanted, unsigned classes)
@@ -338,8 +330,8 @@ void node_notify_request(struct node *node, struct slice wanted, unsigned classe
         (wanted.size == 0 || classes == channels->classes))
         return;
     if (!channels->wanted)
-        list_for_each (&node->peer_list, at)
-            list_entry(at, struct node_peer, in_peers)->notify.received = 0;
+        list_each (struct node_peer, peer, &node->peer_list, in_peers)
+            peer->notify.received = 0;
     if (wanted.size == 0)
         node_notify_forget_order(node, INSTANT_NEVER);
     blob_drop(&channels->wanted);
@@ -356,8 +348,8 @@ void node_notify_renew(struct node *node)
 {
     if (!node->state.channels->wanted)
         return;
-    list_for_each (&node->peer_list, at) {
-        struct node_notify_peer *peer = &list_entry(at, struct node_peer, in_peers)->notify;
+    list_each (struct node_peer, other, &node->peer_list, in_peers) {
+        struct node_notify_peer *peer = &other->notify;
 
         if (peer->received == 0 || ++peer->silent <= NOTIFY_SILENT_MAX)
             continue;

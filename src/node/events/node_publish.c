@@ -85,12 +85,9 @@ static size_t said_ahead(struct node_peer *peer)
 /* Tells whether some peer has too much to read already. */
 static bool said_is_too_much(struct node *node)
 {
-    list_for_each (&node->peer_list, at) {
-        struct node_peer *peer = list_entry(at, struct node_peer, in_peers);
-
+    list_each (struct node_peer, peer, &node->peer_list, in_peers)
         if (peer->told > 0 && said_ahead(peer) > PUBLISH_AHEAD_MAX)
             return true;
-    }
     return false;
 }
 

@@ -351,12 +351,10 @@ static bool node_watches_init(struct node *node)
 /* Ends all watchers, and frees what they need. */
 static void node_watches_delete(struct node *node)
 {
-    struct list *at;
-
     while (node->state.watches->count)
         node_watch_end(node, node->state.watches->items[0]);
-    while ((at = list_pop_front(&node->state.watches->others)))
-        blob_drop(&list_entry(at, struct node_peer, watch.in_others)->watch.wanted);
+    list_drain (struct node_peer, peer, &node->state.watches->others, watch.in_others)
+        blob_drop(&peer->watch.wanted);
     node_watch_log_close(&node->state.watches->log);
 }
 

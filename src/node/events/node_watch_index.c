@@ -160,8 +160,8 @@ static void index_visit(struct node *node, struct slice name, node_watch_visit *
     struct node_watch_group *group = map_get(&node->state.watches->groups, name);
 
     if (group)
-        list_for_each (&group->watchers, link)
-            visit(node, list_entry(link, struct node_watch, in_group), context);
+        list_each (struct node_watch, watch, &group->watchers, in_group)
+            visit(node, watch, context);
 }
 
 /* Visits the watchers of a key and of its prefixes. The visitor must not end a watcher. */

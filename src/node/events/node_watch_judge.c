@@ -78,8 +78,7 @@ static struct watch_count watch_count(struct node *node, const struct node_watch
     struct watch_count count = {.stamp = CRDT_STAMP_MAX};
 
     (void)node_watch_layout(node);
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t id8 = id_prefix(&record->id);
 
         if ((place_is_in_base(record->state) || record->state == PLACE_GONE) &&

@@ -11,8 +11,7 @@
 /* Hashes the peers that own partitions in this cell, with everything that decides which. */
 static uint64_t owner_hash_members(const struct node *node, uint64_t hash)
 {
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t words[5] = {hash, id_prefix(&record->id), record->weight,
                              hash_xxh64(1, record->host.text, record->host.size),
                              hash_xxh64(2, record->zone.text, record->zone.size)};
@@ -152,9 +151,7 @@ static void owner_tell_all(struct node *node, uint32_t partition, struct node_wa
     if (!node_is_base_owner(node, partition))
         return;
     row->stamp = node_watch_log_add(node, row);
-    list_for_each_safe (&node->state.watches->others, at) {
-        struct node_peer *peer = list_entry(at, struct node_peer, watch.in_others);
-
+    list_each_safe (struct node_peer, peer, &node->state.watches->others, watch.in_others) {
         if (node->now > peer->watch.wanted_until)
             owner_forget(peer);
         else

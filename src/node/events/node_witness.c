@@ -126,8 +126,7 @@ struct node_witnesses node_witnesses(struct node *node)
 {
     struct node_witnesses witnesses = {0};
 
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t id8 = id_prefix(&record->id);
 
         if (!node_witness_counts(record))
@@ -148,8 +147,7 @@ static void witness_verify(struct node *node, instant asked)
     struct node_witnesses all = node_witnesses(node);
     uint32_t answered = 0, remember = 0;
 
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t id8 = id_prefix(&record->id);
         bool is_exempt = id8 == node->self;
         const struct node_peer *peer = is_exempt ? NULL : node_peer(node, id8);

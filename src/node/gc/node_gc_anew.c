@@ -34,12 +34,9 @@ static uint32_t anew_time(const struct node *node)
 {
     uint32_t time = 0;
 
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-
+    place_each (record, node->place)
         if (record->state == PLACE_GONE && time <= anew_span(record->stamp))
             time = anew_span(record->stamp) + 1;
-    }
     return time;
 }
 
@@ -47,8 +44,7 @@ uint32_t node_gc_awaited(const struct node *node)
 {
     uint32_t count = 0;
 
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t id8 = id_prefix(&record->id);
 
         if (record->state == PLACE_GONE ||

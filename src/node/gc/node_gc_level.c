@@ -69,12 +69,9 @@ static void level_raise(struct node *node, uint64_t peer, uint32_t partition,
 
 static bool level_is_written(struct node *node, uint32_t partition)
 {
-    for (uint32_t i = 0; i < node->writes.capacity; i++) {
-        const struct node_write *write = pool_at(&node->writes, i);
-
+    pool_each (const struct node_write, write, &node->writes)
         if (write->ticket != 0 && write->is_object && write->partition == partition)
             return true;
-    }
     return false;
 }
 

@@ -134,9 +134,7 @@ struct gc_round *node_gc_begin(struct node *node, uint32_t partition, uint64_t p
     unsigned own = 0;
 
     ensure(partition < place_partition_max(node->place));
-    for (unsigned i = 0; i < GC_ROUNDS_MAX; i++) {
-        struct gc_round *slot = &node->state.gc->rounds[i];
-
+    array_each (struct gc_round, slot, node->state.gc->rounds, GC_ROUNDS_MAX) {
         own += slot->ref != 0 && slot->peer == node->self;
         if (slot->ref == 0 && !round)
             round = slot;

@@ -26,9 +26,7 @@ static uint64_t settle_expiry(const struct crdt_object *object)
 {
     uint64_t last = 0;
 
-    for (uint16_t i = 0; i < object->value_count; i++) {
-        const struct crdt_value *value = &object->values[i];
-
+    array_each (const struct crdt_value, value, object->values, object->value_count) {
         uint64_t expires = crdt_value_expires(object, value);
 
         if (value->kind == CRDT_TOMBSTONE || value->kind == CRDT_END)

@@ -127,9 +127,7 @@ void node_gc_tick(struct node *node)
 {
     if (!node->state.gc)
         return;
-    for (unsigned i = 0; i < GC_ROUNDS_MAX; i++) {
-        struct gc_round *round = &node->state.gc->rounds[i];
-
+    array_each (struct gc_round, round, node->state.gc->rounds, GC_ROUNDS_MAX) {
         /* A page or a batch under way ends by itself. */
         if (round->ref != 0 && round->deadline <= node->now &&
             (round->state == GC_ASK || round->state == GC_VOTE)) {

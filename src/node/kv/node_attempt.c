@@ -55,8 +55,7 @@ static bool attempt_is_overtaken(const struct node_task *task, const struct crdt
 {
     const struct dot *since = &task->idempotency.earlier.dot;
 
-    for (uint16_t i = 0; i < object->value_count; i++) {
-        const struct crdt_value *value = &object->values[i];
+    array_each (const struct crdt_value, value, object->values, object->value_count) {
         bool is_same = node_op_removes(&task->op) ? value->kind == CRDT_TOMBSTONE
                        : task->op.kind == OP_PUT
                            ? value->kind == CRDT_VALUE && slice_equal(value->body, task->op.kv.body)

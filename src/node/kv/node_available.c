@@ -85,8 +85,7 @@ static struct node_failing available_judge(const struct available_tally *tally, 
 {
     struct node_failing failing = {0};
 
-    for (unsigned k = 0; k < 2; k++) {
-        const struct available_set *set = &tally->sets[k];
+    array_each (const struct available_set, set, tally->sets, 2) {
         uint8_t required = quorum_required((enum consistency)(policy / 3 + 1), set->size);
 
         failing.unreadable |= set->reading < required || tally->has_no_owner;

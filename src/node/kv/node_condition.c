@@ -43,13 +43,10 @@ void node_coord_wrote(struct node *node, const struct node_task *task,
 static void outcome_blame(const struct quorum_output *done, enum status status,
                           struct node_outcome *outcome)
 {
-    for (uint8_t i = 0; i < done->role_count; i++) {
-        const struct quorum_role *role = &done->roles[i];
-
+    array_each (const struct quorum_role, role, done->roles, done->role_count)
         if (!role->is_answered && !role->is_fallback &&
             (status == STATUS_OK || role->status == status))
             node_outcome_lacks(outcome, role->id8);
-    }
 }
 
 /* What quorum says of an operation, as it is told to whoever asked. Of the owners that failed,

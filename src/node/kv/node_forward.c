@@ -300,9 +300,7 @@ void node_forward_expired(struct node *node, struct node_task *task)
 
 void node_forward_lost(struct node *node, uint64_t peer, link_id unsent)
 {
-    for (uint32_t i = 0; i < node->tasks.capacity; i++) {
-        struct node_task *task = pool_at(&node->tasks, i);
-
+    pool_each (struct node_task, task, &node->tasks) {
         if (task->id == 0 || task->step != STEP_AWAY || !node_away_is_at(node, task, peer))
             continue;
         if (task->away.link != unsent) {

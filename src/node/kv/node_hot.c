@@ -157,8 +157,7 @@ void node_hot_show(struct node *node, struct result *result)
     struct result_key *found = effects_alloc(node->fx, HOT_KEYS * sizeof(*found));
 
     result->found.items = found;
-    for (unsigned i = 0; i < HOT_KEYS; i++) {
-        struct hot_key *key = &node->state.hot->asked[i];
+    array_each (struct hot_key, key, node->state.hot->asked, HOT_KEYS) {
         struct result_key *shown = &found[result->found.count];
 
         hot_fade(node, key);

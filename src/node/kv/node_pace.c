@@ -135,8 +135,7 @@ static void pace_note_flows(struct node *node)
         struct pace_note note = {.sample = node->state.pace->sample};
         struct node_peer *from = NULL;
 
-        list_for_each (&node->peer_list, link) {
-            struct node_peer *peer = list_entry(link, struct node_peer, in_peers);
+        list_each (struct node_peer, peer, &node->peer_list, in_peers) {
             uint32_t moved = peer->flows.now.moved - peer->flows.sample.moved;
             uint32_t mended = peer->flows.now.mended - peer->flows.sample.mended;
 
@@ -152,8 +151,8 @@ static void pace_note_flows(struct node *node)
         from->flows.sample = from->flows.now; /* the next is the next smaller */
         pace_note(node, &note);
     }
-    list_for_each (&node->peer_list, link) {
-        struct node_flows *flows = &list_entry(link, struct node_peer, in_peers)->flows;
+    list_each (struct node_peer, peer, &node->peer_list, in_peers) {
+        struct node_flows *flows = &peer->flows;
 
         flows->sample = flows->now;
     }
@@ -189,8 +188,8 @@ uint64_t node_pace_mark(struct node *node)
     if (is_old || node->now - pace->marks[1].at >= MARK_US) {
         pace->marks[0] = is_old ? pace->begun : pace->marks[1];
         pace->marks[1] = (struct pace_mark){.at = node->now, .was = pace->now};
-        list_for_each (&node->peer_list, link) {
-            struct node_flows *flows = &list_entry(link, struct node_peer, in_peers)->flows;
+        list_each (struct node_peer, peer, &node->peer_list, in_peers) {
+            struct node_flows *flows = &peer->flows;
 
             flows->marks[0] = is_old ? flows->sample : flows->marks[1];
             flows->marks[1] = flows->now;

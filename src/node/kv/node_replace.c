@@ -118,12 +118,9 @@ static unsigned plan_count_equal(const struct crdt_object *object, const struct 
 {
     unsigned count = 0;
 
-    for (uint16_t i = 0; i < object->value_count; i++) {
-        const struct crdt_value *other = &object->values[i];
-
+    array_each (const struct crdt_value, other, object->values, object->value_count)
         count += other->kind == value->kind && other->expires == value->expires &&
                  slice_equal(other->meta, value->meta) && slice_equal(other->body, value->body);
-    }
     return count;
 }
 
@@ -181,13 +178,10 @@ static uint64_t plan_newest(const struct crdt_object *object)
 /* Returns whether a value was restored from an older archive than `archive`, which has seen it. */
 static bool plan_is_superseded(const struct crdt_object *archive, const struct crdt_value *value)
 {
-    for (uint16_t i = 0; i < archive->entry_count; i++) {
-        const struct crdt_entry *entry = &archive->entries[i];
-
+    array_each (const struct crdt_entry, entry, archive->entries, archive->entry_count)
         if (entry->actor != value->actor && ((entry->actor ^ value->actor) & FAMILY_MASK) == 0 &&
             entry->seen >= value->stamp)
             return true;
-    }
     return false;
 }
 

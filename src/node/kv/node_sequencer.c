@@ -76,14 +76,11 @@ static bool sequencer_note(struct node *node, const struct node_task *task, uint
 static bool sequencer_has_rival(const struct node_task *task, const struct crdt_object *row,
                                 const struct crdt_object *written, struct sequenced write)
 {
-    for (uint16_t i = 0; i < row->value_count; i++) {
-        const struct crdt_value *value = &row->values[i];
-
+    array_each (const struct crdt_value, value, row->values, row->value_count)
         if ((value->kind == write.kind || store_name_is_element(task->op.key)) &&
             value->actor != write.actor &&
             !crdt_object_covers(written, &(struct dot){value->actor, value->stamp}, 1))
             return true;
-    }
     return false;
 }
 

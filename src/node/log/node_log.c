@@ -24,14 +24,11 @@ static node_task_done log_round_done;
 
 void node_log_resume(struct node *node, struct list *tasks, const struct node_outcome *outcome)
 {
-    struct list taken, *link;
+    struct list taken;
 
     list_take_all(&taken, tasks);
-    while ((link = list_pop_front(&taken))) {
-        struct node_task *task = list_entry(link, struct node_task, in_load);
-
+    list_drain (struct node_task, task, &taken, in_load)
         node_task_call(task, logged, node, task, outcome);
-    }
 }
 
 /* --- the sequencer's state */
@@ -282,9 +279,9 @@ void node_log_installed(struct node *node, struct node_log *log, uint64_t tail, 
 {
     if (log->chosen && log->chosen->installer == tail)
         log->chosen->is_in_store |= is_done;
-    list_for_each (&log->installed, link)
-        if (log_entry_at(&log->installed, link)->installer == tail)
-            log_entry_at(&log->installed, link)->is_in_store |= is_done;
+    list_each (struct log_entry, entry, &log->installed, in_log)
+        if (entry->installer == tail)
+            entry->is_in_store |= is_done;
     log_retire(node, log);
 }
 
@@ -407,9 +404,7 @@ static instant log_deadline(const struct node_log *log)
 static void node_logs_expire(struct node *node)
 {
     node->state.logs->due = INSTANT_NEVER;
-    list_for_each (&node->state.logs->all, link) {
-        struct node_log *log = list_entry(link, struct node_log, in_logs);
-
+    list_each (struct node_log, log, &node->state.logs->all, in_logs) {
         if (log->compare_at <= node->now)
             node_log_compare(node, log);
         if (log->driver == 0)

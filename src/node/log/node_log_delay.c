@@ -18,11 +18,7 @@ struct delayed_tail {
 
 void node_log_send_delayed(struct node *node, struct node_log *log)
 {
-    struct list *link;
-
-    while ((link = list_pop_front(&log->delayed))) {
-        struct delayed_tail *tail = list_entry(link, struct delayed_tail, in_delayed);
-
+    list_drain (struct delayed_tail, tail, &log->delayed, in_delayed) {
         if (node->fx)
             (void)node_send(node, tail->to, &tail->head,
                             &(struct message){.kind = MESSAGE_PUT_OBJ, .put_obj = tail->put});

@@ -51,11 +51,7 @@ static struct log_entry *entry_open(struct node *node, struct node_log *log, siz
 
 void node_log_end_chunks(struct node *node, struct list *holders, enum chunks_outcome outcome)
 {
-    struct list *link;
-
-    while ((link = list_pop_front(holders))) {
-        struct node_task *holder = list_entry(link, struct node_task, in_load);
-
+    list_drain (struct node_task, holder, holders, in_load) {
         if (node->fx)
             node_chunks_finish(node, holder, outcome);
         node_chunks_free(holder);
@@ -259,15 +255,13 @@ enum status node_log_store_chunks(struct node *node, struct log_entry *entry)
     unsigned writing = 0;
     struct list *link;
 
-    list_for_each_safe (&entry->chunks_writing, at) {
-        struct node_task *holder = list_entry(at, struct node_task, in_load);
-
+    list_each_safe (struct node_task, holder, &entry->chunks_writing, in_load) {
         writing += holder->step == STEP_READ;
         if (holder->step == STEP_READ)
             continue;
         status = status == STATUS_OK ? node_chunks_status(holder) : status;
-        list_remove(at);
-        list_push_back(&entry->chunks_stored, at);
+        list_remove(&holder->in_load);
+        list_push_back(&entry->chunks_stored, &holder->in_load);
     }
     while (writing++ < CHUNKED_KEYS_MAX && (link = list_pop_front(&entry->chunks_new))) {
         struct node_task *holder = list_entry(link, struct node_task, in_load);
@@ -278,9 +272,8 @@ enum status node_log_store_chunks(struct node *node, struct log_entry *entry)
             node_logs_wake(node, node->now);
         }
     }
-    list_for_each (&entry->chunks_stored, at)
-        if (status == STATUS_OK &&
-            node_chunks_are_old(node, list_entry(at, struct node_task, in_load)))
+    list_each (struct node_task, task, &entry->chunks_stored, in_load)
+        if (status == STATUS_OK && node_chunks_are_old(node, task))
             status = STATUS_LAYOUT;
     return status != STATUS_OK || list_is_empty(&entry->chunks_writing) ? status : STATUS_COLD;
 }

@@ -32,16 +32,16 @@ static struct log_install *install_at(struct list *link)
 
 static struct log_install *install_find(const struct node *node, uint64_t task)
 {
-    list_for_each (&node->state.logs->installs, link)
-        if (install_at(link)->task == task)
-            return install_at(link);
+    list_each (struct log_install, install, &node->state.logs->installs, in_installs)
+        if (install->task == task)
+            return install;
     return NULL;
 }
 
 bool node_log_is_installing(const struct node *node, const struct node_log *log, uint64_t tail)
 {
-    list_for_each (&node->state.logs->installs, link)
-        if (install_at(link)->log == log && (tail == 0 || install_at(link)->id == tail))
+    list_each (struct log_install, install, &node->state.logs->installs, in_installs)
+        if (install->log == log && (tail == 0 || install->id == tail))
             return true;
     return false;
 }
@@ -108,8 +108,8 @@ static bool install_awaits_key(const struct node *node, const struct log_install
 {
     if (!node_history_is_on(node, install->log->ns))
         return false;
-    list_for_each (&install->loading, link)
-        if (slice_equal(list_entry(link, struct node_task, in_named)->op.key, key))
+    list_each (struct node_task, task, &install->loading, in_named)
+        if (slice_equal(task->op.key, key))
             return true;
     return false;
 }
@@ -394,9 +394,7 @@ void node_logs_tick(struct node *node)
     }
     if (!node->state.logs)
         return;
-    list_for_each_safe (&node->state.logs->all, link) {
-        struct node_log *log = list_entry(link, struct node_log, in_logs);
-
+    list_each_safe (struct node_log, log, &node->state.logs->all, in_logs) {
         node_log_rows_trim(node, log);
         node_log_recount(node, log);
         if (!node_space_is_together(node, log->ns))

@@ -104,8 +104,8 @@ static void walk_note(struct log_walk *walk, struct slice key, struct slice row)
 
 void node_log_walks_note(struct node_log *log, struct slice key, struct slice row)
 {
-    list_for_each (&log->walks, link)
-        walk_note(list_entry(link, struct log_walk, in_log), key, row);
+    list_each (struct log_walk, walk, &log->walks, in_log)
+        walk_note(walk, key, row);
 }
 
 /* --- starting and ending */
@@ -128,9 +128,9 @@ static void walk_free(struct node_log *log, struct log_walk *walk)
 
 void node_log_walks_clear(struct node_log *log, struct list *waiters)
 {
-    list_for_each_safe (&log->walks, link) {
-        node_log_move_tasks(waiters, &list_entry(link, struct log_walk, in_log)->waiter);
-        walk_free(log, list_entry(link, struct log_walk, in_log));
+    list_each_safe (struct log_walk, walk, &log->walks, in_log) {
+        node_log_move_tasks(waiters, &walk->waiter);
+        walk_free(log, walk);
     }
 }
 

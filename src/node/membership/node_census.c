@@ -59,12 +59,9 @@ static struct result_cell census_own(const struct node *node, uint32_t missing)
                                 [RANK_DEAD] = &own.dead,
                                 [RANK_LEFT] = &own.left};
 
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
-
+    swim_each (view, node->swim)
         if (id_is_in_cell(&view->id, node_self(node), own.bits)) /* the list may be of two cells */
             ++*counts[node_rank_told(node, view)];
-    }
     return own;
 }
 

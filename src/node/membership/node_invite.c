@@ -50,12 +50,9 @@ static struct slice invite_seeds(struct node *node)
             invite_seed(&out, name);
         seed += name.size;
     }
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
-
+    swim_each (view, node->swim)
         if (view->rank == RANK_ALIVE)
             invite_seed(&out, slice_text(address_format(&view->address, one)));
-    }
     return writer_done(&out);
 }
 
@@ -200,12 +197,9 @@ void node_invite_honoured(struct node *node, uint64_t peer, const struct seal_ke
     node->state.keys->saved_stamp = UINT64_MAX; /* no ring has that: ours is not on the disk yet */
     node_keys_adopt(node, ring);
     node->state.join->round = 0;
-    for (uint32_t i = 0; i < node->links.capacity; i++) {
-        struct node_link *link = pool_at(&node->links, i);
-
+    pool_each (struct node_link, link, &node->links)
         if (link->state != LINK_FREE)
             node_link_close(node, link, STATUS_CLOSED);
-    }
 }
 
 void node_invite_refused(struct node *node, uint64_t peer, enum status status)

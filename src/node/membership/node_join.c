@@ -185,8 +185,8 @@ static void node_join_check(struct node *node, struct node_link *link)
 
 void node_join_booted(struct node *node)
 {
-    list_for_each (&node->peer_list, at) {
-        struct node_link *link = list_entry(at, struct node_peer, in_peers)->link;
+    list_each (struct node_peer, peer, &node->peer_list, in_peers) {
+        struct node_link *link = peer->link;
 
         if (link && link->state == LINK_READY)
             node_join_check(node, link);

@@ -30,8 +30,7 @@ static void keys_save(struct node *node)
 /* Links made with a key that is gone carry what is under way, and nothing new. */
 static void keys_retire(struct node *node)
 {
-    for (uint32_t i = 0; i < node->links.capacity; i++) {
-        struct node_link *link = pool_at(&node->links, i);
+    pool_each (struct node_link, link, &node->links) {
         struct node_peer *peer;
 
         if (link->state != LINK_READY ||

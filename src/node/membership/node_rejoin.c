@@ -15,13 +15,10 @@ enum status node_rejoin(struct node *node)
 
     if (node->phase != NODE_OPEN || !node->is_founded)
         return STATUS_NOT_READY;
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
-
+    swim_each (view, node->swim)
         if (view->rank <= RANK_SUSPECT && id_prefix(&view->id) != node->self &&
             seeds.seeds.count < NODE_SEED_ADDRESSES_MAX)
             known[seeds.seeds.count++] = view->address;
-    }
     if (seeds.seeds.count == 0 && node->state.join->seeds_text[0] == 0)
         return STATUS_CONFLICT; /* nobody would tell us of the others */
     node_trace(node, TRACE_REJOINING, seeds.seeds.count, 0, 0);

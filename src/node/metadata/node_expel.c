@@ -46,8 +46,7 @@ void node_expel_learned(struct node *node, uint64_t id8)
 
 void node_expel_watch(struct node *node)
 {
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t id8 = id_prefix(&record->id);
 
         if (record->state != PLACE_OUT && record->state != PLACE_GONE && id8 != node->self &&

@@ -16,8 +16,7 @@
 /* Returns whether a namespace other than `name` has chosen the replicas of this class. */
 static bool factor_has_others(const struct node *node, unsigned class, struct slice name)
 {
-    for (uint32_t i = 0; i < place_spaces_count(node->spaces); i++) {
-        const struct space_record *record = place_spaces_at(node->spaces, i);
+    place_spaces_each (record, node->spaces) {
         struct slice other = slice_of(record->name, record->name_size);
 
         if ((record->settings.set & SPACE_REPLICAS || space_is_together(&record->settings)) &&

@@ -168,13 +168,10 @@ bool node_space_moves_keys(const struct node *node, const struct op *op)
 /* A move needs the lock, and it would wait for a peer that is down. */
 static bool space_can_move(struct node *node, const struct op *op)
 {
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-
+    place_each (record, node->place)
         if (record->state != PLACE_OUT && record->state != PLACE_GONE &&
             node_peer_is_full(node, id_prefix(&record->id)))
             return false;
-    }
     return node_any_down(node) == 0 && (op->lock || op->space.is_dry_run);
 }
 

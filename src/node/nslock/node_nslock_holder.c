@@ -53,9 +53,9 @@ static struct nslock_peer *holder_peer(const struct nslock_holder *holder, uint6
 struct nslock_holder *node_nslock_find(struct node *node, uint64_t id)
 {
     if (node->state.nslocks)
-        list_for_each (&node->state.nslocks->holders, link)
-            if (list_entry(link, struct nslock_holder, link)->id == id)
-                return list_entry(link, struct nslock_holder, link);
+        list_each (struct nslock_holder, holder, &node->state.nslocks->holders, link)
+            if (holder->id == id)
+                return holder;
     return NULL;
 }
 
@@ -426,12 +426,9 @@ static enum status holder_drain(struct node *node, struct nslock_holder *holder,
 
 static bool holder_has_task(struct node *node, const struct nslock_holder *holder)
 {
-    for (uint32_t i = 0; i < node->tasks.capacity; i++) {
-        const struct node_task *task = pool_at(&node->tasks, i);
-
+    pool_each (const struct node_task, task, &node->tasks)
         if (task->id != 0 && task->op.lock == holder->id)
             return true;
-    }
     return false;
 }
 
@@ -532,9 +529,7 @@ static enum status holder_advance(struct node *node, struct nslock_holder *holde
 /* Makes the deletions under a lost lock time out, because other clients may be writing again. */
 static void holder_expire_requests(struct node *node, const struct nslock_holder *holder)
 {
-    for (uint32_t i = 0; i < node->tasks.capacity; i++) {
-        struct node_task *task = pool_at(&node->tasks, i);
-
+    pool_each (struct node_task, task, &node->tasks) {
         if (task->id == 0 || task->kind != TASK_CLIENT || task->op.lock != holder->id ||
             !node_op_is_write(&task->op))
             continue;

@@ -137,12 +137,9 @@ static bool scope_has_op(const struct nslock_scope *scope, const struct op *op)
 
 bool node_nslock_is_flushing(const struct node *node, const struct nslock_scope *scope)
 {
-    list_for_each (&node->state.nslocks->leases, link) {
-        const struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
-
+    list_each (const struct nslock_lease, lease, &node->state.nslocks->leases, link)
         if (lease->mode == NSLOCK_FLUSH && scope_overlaps(&lease->scope, scope))
             return true;
-    }
     return false;
 }
 
@@ -207,8 +204,7 @@ static void lease_send_wanted(struct node *node, struct nslock_lease *lease)
 /* Remembers the keys that the holder has announced. */
 static void lease_announced(struct node *node, const struct message_nslocked *message)
 {
-    list_for_each (&node->state.nslocks->leases, link) {
-        struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
+    list_each (struct nslock_lease, lease, &node->state.nslocks->leases, link) {
         struct reader in = reader_over(message->keys);
 
         if (lease->id != message->id)
@@ -268,9 +264,7 @@ static bool lease_delays(struct node *node, const struct op *op, enum nslock_mod
 {
     if (lease_meets_move(node, op))
         return true;
-    list_for_each (&node->state.nslocks->leases, link) {
-        struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
-
+    list_each (struct nslock_lease, lease, &node->state.nslocks->leases, link) {
         if (lease->mode < least || !scope_has_op(&lease->scope, op) ||
             (lease->mode == NSLOCK_FLUSH && lease_wants_op(node, lease, op)))
             continue;
@@ -342,8 +336,7 @@ bool node_nslock_intercepts(struct node *node, const struct op *op, ticket asker
  * overlapping pauses would starve writers. A timeout that the client has set keeps running. */
 static void lease_resume(struct node *node, node_nslock_start *start)
 {
-    list_for_each_safe (&node->state.nslocks->delayed, link) {
-        struct nslock_delayed *delayed = list_entry(link, struct nslock_delayed, link);
+    list_each_safe (struct nslock_delayed, delayed, &node->state.nslocks->delayed, link) {
         uint64_t waited_ms = (node->now - delayed->since) / 1000u;
         struct op *op = &delayed->op;
 
@@ -366,12 +359,12 @@ static void node_nslock_cancel(struct node *node, ticket asker)
 {
     if (!node->state.nslocks)
         return;
-    list_for_each_safe (&node->state.nslocks->delayed, link)
-        if (list_entry(link, struct nslock_delayed, link)->asker == asker)
-            lease_delayed_free(list_entry(link, struct nslock_delayed, link));
-    list_for_each (&node->state.nslocks->holders, link)
-        if (list_entry(link, struct nslock_holder, link)->asker == asker)
-            list_entry(link, struct nslock_holder, link)->asker = 0;
+    list_each_safe (struct nslock_delayed, delayed, &node->state.nslocks->delayed, link)
+        if (delayed->asker == asker)
+            lease_delayed_free(delayed);
+    list_each (struct nslock_holder, holder, &node->state.nslocks->holders, link)
+        if (holder->asker == asker)
+            holder->asker = 0;
 }
 
 /* --- other peers, and stored rows */
@@ -398,9 +391,7 @@ static bool lease_fences(const struct nslock_lease *lease, uint64_t peer, struct
  * finish, and neither holder knows of the other. */
 static bool lease_is_deadlocked(const struct node *node, const struct nslock_lease *lease)
 {
-    list_for_each (&node->state.nslocks->leases, link) {
-        const struct nslock_lease *other = list_entry(link, struct nslock_lease, link);
-
+    list_each (const struct nslock_lease, other, &node->state.nslocks->leases, link) {
         for (struct slice names = lease->scope.names; other->id < lease->id && names.size > 0;) {
             struct slice ns = node_nslock_next_name(&names);
 
@@ -430,12 +421,9 @@ bool node_nslock_fences(const struct node *node, uint64_t peer, const struct mes
              : message->kind == MESSAGE_PUT_OBJ ? message->put_obj.key
              : message->kind == MESSAGE_PREPARE ? message->prepare.key
                                                 : ns;
-    list_for_each (&node->state.nslocks->leases, link) {
-        const struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
-
+    list_each (const struct nslock_lease, lease, &node->state.nslocks->leases, link)
         if (reads_all ? lease_excludes(lease, peer) : lease_fences(lease, peer, ns))
             return true;
-    }
     return false;
 }
 
@@ -450,8 +438,7 @@ static void node_nslock_stored(struct node *node, const struct node_write *write
         status != STATUS_OK || write->is_delete ||
         store_key_split(row_key, &prefix, &ns, &key) != STATUS_OK || store_name_is_element(key))
         return;
-    list_for_each (&node->state.nslocks->leases, link) {
-        struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
+    list_each (struct nslock_lease, lease, &node->state.nslocks->leases, link) {
         uint8_t size[2] = {(uint8_t)(key.size >> 8), (uint8_t)key.size};
 
         if (lease->mode >= NSLOCK_EXCLUSIVE || !node_nslock_has_key(&lease->scope, ns, key) ||
@@ -469,24 +456,18 @@ bool node_nslock_has_lease(const struct node *node, uint64_t number)
 {
     if (!node->state.nslocks)
         return false;
-    list_for_each (&node->state.nslocks->leases, link) {
-        const struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
-
+    list_each (const struct nslock_lease, lease, &node->state.nslocks->leases, link)
         if (lease->number == number) /* the lease of another member may expire a little earlier */
             return node->now + NSLOCK_LEASE_US / 3 < lease->expires;
-    }
     return false;
 }
 
 bool node_nslock_is_preceded(const struct node *node, const struct nslock_holder *holder)
 {
-    list_for_each (&node->state.nslocks->leases, link) {
-        const struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
-
+    list_each (const struct nslock_lease, lease, &node->state.nslocks->leases, link)
         if (lease->id < holder->id && lease->mode >= NSLOCK_EXCLUSIVE &&
             scope_overlaps(&lease->scope, &holder->scope))
             return true;
-    }
     return false;
 }
 
@@ -494,16 +475,11 @@ bool node_nslock_is_preceded(const struct node *node, const struct nslock_holder
  * began before the lease, requests from fenced peers, snapshots, and locks that go first. */
 static bool lease_is_drained(struct node *node, const struct nslock_lease *lease)
 {
-    list_for_each (&node->state.nslocks->holders, link) {
-        const struct nslock_holder *holder = list_entry(link, struct nslock_holder, link);
-
+    list_each (const struct nslock_holder, holder, &node->state.nslocks->holders, link)
         if (holder->id != lease->id && scope_overlaps(&holder->scope, &lease->scope) &&
             (holder->snapshot || holder->phase >= NSLOCK_WORKING || holder->id < lease->id))
             return false;
-    }
-    for (uint32_t i = 0; i < node->tasks.capacity; i++) {
-        const struct node_task *task = pool_at(&node->tasks, i);
-
+    pool_each (const struct node_task, task, &node->tasks) {
         if (task->id == 0)
             continue;
         if (task->kind == TASK_OP && lease_fences(lease, task->origin, task->op.ns))
@@ -533,12 +509,9 @@ static void lease_free(struct nslock_lease *lease)
 
 static void lease_end(struct node *node, struct nslock_lease *lease)
 {
-    list_for_each (&node->state.nslocks->delayed, link) {
-        struct nslock_delayed *delayed = list_entry(link, struct nslock_delayed, link);
-
+    list_each (struct nslock_delayed, delayed, &node->state.nslocks->delayed, link)
         delayed->is_lifted |=
             lease->mode >= NSLOCK_PAUSE && scope_has_op(&lease->scope, &delayed->op);
-    }
     lease_free(lease);
     node_wake_by(node, SUBSYSTEM_NSLOCKS, node->now);
 }
@@ -548,9 +521,9 @@ static struct nslock_lease *lease_of(struct node *node, const struct message_nsl
 {
     struct nslock_lease *lease;
 
-    list_for_each (&node->state.nslocks->leases, link)
-        if (list_entry(link, struct nslock_lease, link)->id == poll->id)
-            return list_entry(link, struct nslock_lease, link);
+    list_each (struct nslock_lease, other, &node->state.nslocks->leases, link)
+        if (other->id == poll->id)
+            return other;
     lease = calloc(1, sizeof(*lease));
     if (!lease)
         return NULL;
@@ -645,14 +618,14 @@ static void node_nslock_tick(struct node *node)
     node_nslock_start *start = node->above->ask;
     struct node_nslocks *locks = node->state.nslocks;
 
-    list_for_each_safe (&locks->holders, link)
-        node_nslock_step(node, list_entry(link, struct nslock_holder, link), start);
-    list_for_each_safe (&locks->leases, link)
-        if (node->now >= list_entry(link, struct nslock_lease, link)->expires)
-            lease_end(node, list_entry(link, struct nslock_lease, link));
+    list_each_safe (struct nslock_holder, holder, &locks->holders, link)
+        node_nslock_step(node, holder, start);
+    list_each_safe (struct nslock_lease, lease, &locks->leases, link)
+        if (node->now >= lease->expires)
+            lease_end(node, lease);
     lease_resume(node, start);
-    list_for_each (&locks->leases, link)
-        lease_send_wanted(node, list_entry(link, struct nslock_lease, link));
+    list_each (struct nslock_lease, lease, &locks->leases, link)
+        lease_send_wanted(node, lease);
     if (!list_is_empty(&locks->leases) || !list_is_empty(&locks->holders))
         node_wake_by(node, SUBSYSTEM_NSLOCKS, node->now + NSLOCK_RENEW_US);
 }
@@ -661,12 +634,12 @@ static void node_nslocks_close(struct node *node)
 {
     if (!node->state.nslocks)
         return;
-    list_for_each_safe (&node->state.nslocks->holders, link)
-        node_nslock_free(list_entry(link, struct nslock_holder, link));
-    list_for_each_safe (&node->state.nslocks->leases, link)
-        lease_free(list_entry(link, struct nslock_lease, link));
-    list_for_each_safe (&node->state.nslocks->delayed, link)
-        lease_delayed_free(list_entry(link, struct nslock_delayed, link));
+    list_each_safe (struct nslock_holder, holder, &node->state.nslocks->holders, link)
+        node_nslock_free(holder);
+    list_each_safe (struct nslock_lease, lease, &node->state.nslocks->leases, link)
+        lease_free(lease);
+    list_each_safe (struct nslock_delayed, delayed, &node->state.nslocks->delayed, link)
+        lease_delayed_free(delayed);
     free(node->state.nslocks);
     node->state.nslocks = NULL;
 }

@@ -140,9 +140,7 @@ void node_snapshot_listed(struct node *node, struct nslock_holder *holder,
     struct nslock_snapshot *snapshot = holder->snapshot;
     struct hash16 hash;
 
-    for (uint32_t i = 0; i < done->item_count; i++) {
-        const struct quorum_item *item = &done->items[i];
-
+    array_each (const struct quorum_item, item, done->items, done->item_count) {
         if (item->is_unsettled)
             snapshot_doubt(node, holder, item->key);
         else

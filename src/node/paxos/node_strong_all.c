@@ -43,13 +43,13 @@ void node_strong_spread(struct node *node, const struct quorum_output *spread)
                                    .total = spread->total,
                                    .route = {{.id8 = node->self, .roles = ROLE_COORD}},
                                    .route_count = 1};
-    struct list *link, accepted;
+    struct list accepted;
 
     list_init(&accepted);
-    list_for_each_safe (&node->state.strong->awaiting_all, next) {
-        if (list_entry(next, struct node_task, in_load)->coord.accept_id == spread->id) {
-            list_remove(next);
-            list_push_back(&accepted, next);
+    list_each_safe (struct node_task, other, &node->state.strong->awaiting_all, in_load) {
+        if (other->coord.accept_id == spread->id) {
+            list_remove(&other->in_load);
+            list_push_back(&accepted, &other->in_load);
         }
     }
     if (spread->acks < spread->total) {
@@ -62,9 +62,7 @@ void node_strong_spread(struct node *node, const struct quorum_output *spread)
         if (spread->roles[i].status == STATUS_NO_SPACE)
             outcome.status = STATUS_NO_SPACE;
     }
-    while ((link = list_pop_front(&accepted))) {
-        struct node_task *task = list_entry(link, struct node_task, in_load);
-
+    list_drain (struct node_task, task, &accepted, in_load) {
         if (outcome.status == STATUS_OK)
             node_strong_reply_to(node, task, &outcome);
         else

@@ -614,13 +614,11 @@ void node_strong_reply_to(struct node *node, struct node_task *task,
 void node_strong_reply(struct node *node, struct node_task *round,
                        const struct node_outcome *outcome, const struct quorum_output *done)
 {
-    struct list batch, *link;
+    struct list batch;
 
     node_notify_round(node, round, KEY_EVENT_EXPIRED);
     list_take_all(&batch, &round->round.batch);
-    while ((link = list_pop_front(&batch))) {
-        struct node_task *task = list_entry(link, struct node_task, in_load);
-
+    list_drain (struct node_task, task, &batch, in_load) {
         if (task->op.kv.closes != 0) {
             blob_drop(&task->object);
             task->object = blob_take(round->object);

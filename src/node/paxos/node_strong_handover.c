@@ -92,9 +92,7 @@ static uint64_t handover_entry_peer(const struct node_task *round)
 {
     uint64_t entry_peer = 0;
 
-    list_for_each (&round->round.batch, link) {
-        const struct node_task *task = list_entry(link, struct node_task, in_load);
-
+    list_each (const struct node_task, task, &round->round.batch, in_load) {
         if (task->kind != TASK_OP || task->op.kv.once.stamp == 0 || task->op.idempotency.size > 0 ||
             (entry_peer && task->origin != entry_peer))
             return 0;
@@ -130,9 +128,7 @@ bool node_strong_hand_over(struct node *node, struct node_task *round)
     if (!node_forward_all_own(node, &owners) || place_owners_find(&owners, entry_peer) < 0)
         return false;
     node_strong_note_proposer(node, round, entry_peer);
-    list_for_each (&round->round.batch, link) {
-        struct node_task *task = list_entry(link, struct node_task, in_load);
-
+    list_each (struct node_task, task, &round->round.batch, in_load) {
         task->coord.handover = round->round.version;
         task->coord.handover_layout = round->round.layout;
     }

@@ -40,12 +40,12 @@ static bool optional_is_declined(struct node *node, const struct node_task *task
 bool node_strong_decline(struct node *node, struct node_task *round, size_t row_size)
 {
     round_filter *filter = row_size > OPTIONAL_ROW_MAX ? optional_is_lock : optional_is_declined;
-    struct list *link, declined;
+    struct list declined;
 
     list_init(&declined);
     if (!node_round_take(node, round, filter, &declined))
         return false;
-    while ((link = list_pop_front(&declined)))
-        node_task_fail(node, list_entry(link, struct node_task, in_load), STATUS_CONFLICT);
+    list_drain (struct node_task, task, &declined, in_load)
+        node_task_fail(node, task, STATUS_CONFLICT);
     return true;
 }

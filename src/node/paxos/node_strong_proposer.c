@@ -33,8 +33,8 @@ static bool round_restores_later(const struct node_task *round, uint64_t version
 {
     unsigned count = 0;
 
-    list_for_each (&round->round.waiting, link) {
-        const struct op *op = &list_entry(link, struct node_task, in_load)->op;
+    list_each (struct node_task, task, &round->round.waiting, in_load) {
+        const struct op *op = &task->op;
 
         if (count++ == CRDT_ONCE_MAX)
             break;
@@ -94,25 +94,13 @@ static bool round_stays_blocked(struct node *node, const struct node_task *round
 
     if (round->round.polls == 0 || round->round.polls > LOCAL_POLLS_MAX)
         return false;
-    list_for_each (&round->round.waiting, link) {
-        const struct node_task *task = list_entry(link, struct node_task, in_load);
-
+    list_each (const struct node_task, task, &round->round.waiting, in_load)
         if (!node_task_runs(task) || task->op.kind != OP_GET)
             return false;
-    }
     crdt_object_copy(&node->object_b, &node->object_a);
     crdt_order_open(&node->object_b, &order);
     return order.lock.stamp != 0 && order.lock.stamp == round->round.lock_holder.stamp &&
            order.lock.actor == round->round.lock_holder.actor;
-}
-
-static uint8_t round_batch_size(const struct node_task *round)
-{
-    uint8_t count = 0;
-
-    list_for_each (&round->round.batch, link)
-        count++;
-    return count;
 }
 
 void node_proposer_loaded(struct node *node, struct node_task *round, enum status status,
@@ -161,7 +149,7 @@ void node_proposer_loaded(struct node *node, struct node_task *round, enum statu
     } else if (round->gc < node_gc_number(node, round->hash_prefix)) {
         node_round_retry(node, round, STATUS_LAYOUT); /* the version may predate a GC round */
     } else if (round->round.phase == ROUND_CHUNKS_STORED &&
-               (round_batch_size(round) < round->round.batch_size ||
+               ((uint8_t)list_count(&round->round.batch) < round->round.batch_size ||
                 node_chunks_are_old(node, round))) {
         node_round_retry(node, round, STATUS_LAYOUT); /* a task has failed, or the chunks are old */
     } else if (round->round.phase == ROUND_CHUNKS_STORED && !node_strong_is_dated(node, round)) {
@@ -296,7 +284,7 @@ static void round_apply(struct node *node, struct node_task *round, const struct
         return;
     }
     round->round.phase = ROUND_STORE_CHUNKS;
-    round->round.batch_size = round_batch_size(round);
+    round->round.batch_size = (uint8_t)list_count(&round->round.batch);
     round->may_use_reserve = node_strong_may_use_reserve(round);
     progress = node_chunks_write(node, round, round_chunk_done);
     if (progress == CHUNKS_DONE)
@@ -342,9 +330,8 @@ static void round_accept(struct node *node, struct node_task *round, const struc
     enum status status;
 
     round_request(node, round, &request, owners);
-    list_for_each (&round->round.batch, link)
-        request.is_awaited |=
-            node_strong_succeeds_at_all(list_entry(link, struct node_task, in_load));
+    list_each (struct node_task, task, &round->round.batch, in_load)
+        request.is_awaited |= node_strong_succeeds_at_all(task);
     round->round.phase = ROUND_ACCEPT;
     node_task_go(round, STEP_WRITE);
     status = request.layout != round->round.layout ? STATUS_LAYOUT
@@ -353,9 +340,9 @@ static void round_accept(struct node *node, struct node_task *round, const struc
         node_round_retry(node, round, status);
         return;
     }
-    list_for_each (&round->round.batch, link)
-        if (node_task_runs(list_entry(link, struct node_task, in_load)))
-            list_entry(link, struct node_task, in_load)->coord.is_sent = true;
+    list_each (struct node_task, task, &round->round.batch, in_load)
+        if (node_task_runs(task))
+            task->coord.is_sent = true;
     status = node_strong_accept(node, round, blob_slice(round->object), before);
     if (status != STATUS_OK)
         quorum_stored(node->quorum, node->now, round->id, status);

@@ -154,8 +154,8 @@ static void queue_advance_group(struct node *node, struct node_task *round, stru
 /* A consumer has found nothing at its revision, so the rest of its group need not read that. */
 static void queue_confirm(struct task_round *round, const struct task_wait *reader)
 {
-    list_for_each (&round->queue, link) {
-        struct task_wait *wait = &queue_task(link)->coord.wait;
+    list_each (struct node_task, task, &round->queue, in_load) {
+        struct task_wait *wait = &task->coord.wait;
 
         if (wait->group == reader->group && wait->revision == reader->revision)
             wait->check_at = 0;
@@ -173,8 +173,7 @@ static void queue_advance(struct node *node, struct node_task *round,
     uint32_t allowed = queue_allowance(node, &round->round, is_empty);
     uint32_t groups[GROUP_SLOTS] = {0};
 
-    list_for_each_safe (&round->round.queue, link) {
-        struct node_task *task = queue_task(link);
+    list_each_safe (struct node_task, task, &round->round.queue, in_load) {
         struct task_wait *wait = &task->coord.wait;
         bool is_next;
 
@@ -231,11 +230,11 @@ static void queue_leave(struct node *node, struct node_task *round,
     for (unsigned i = 0; i < ROUND_RENEWALS; i++)
         if (round->round.renewals[i].name == name->stamp)
             round->round.renewals[i].until = 0;
-    list_for_each_safe (&round->round.queue, link) {
-        const struct task_wait *wait = &queue_task(link)->coord.wait;
+    list_each_safe (struct node_task, task, &round->round.queue, in_load) {
+        const struct task_wait *wait = &task->coord.wait;
 
         if (wait->name.stamp == name->stamp && wait->name.actor == name->actor)
-            queue_release(round, queue_task(link), WAIT_TIMED_OUT);
+            queue_release(round, task, WAIT_TIMED_OUT);
         else
             keeps &= wait->ticket != own.number;
     }
@@ -309,8 +308,8 @@ static uint64_t queue_first_claim(struct node *node, const struct task_round *ro
     if (round->reserved.ticket != 0 && node->now < round->reserved.until &&
         !round->reserved.is_open && round->reserved.ticket < first)
         first = round->reserved.ticket;
-    list_for_each (&round->queue, link) {
-        const struct task_wait *wait = &queue_task(link)->coord.wait;
+    list_each (struct node_task, task, &round->queue, in_load) {
+        const struct task_wait *wait = &task->coord.wait;
 
         if (!(wait->flags & TICKET_DEFERS && queue_has_backlog(node, object)) &&
             queue_wants(wait, object))
@@ -374,9 +373,7 @@ instant node_queue_deadline(const struct node *node, const struct node_task *rou
     for (unsigned i = 0; i < ROUND_RENEWALS; i++)
         if (round->round.renewals[i].until > node->now)
             first = instant_min(first, round->round.renewals[i].until);
-    list_for_each (&round->round.queue, link) {
-        const struct node_task *task = queue_task(link);
-
+    list_each (const struct node_task, task, &round->round.queue, in_load) {
         first = instant_min(first, task->coord.parked_until);
         if (task->coord.wait.check_at != 0)
             first = instant_min(first, task->coord.wait.check_at);

@@ -91,8 +91,6 @@ static void round_unpark_all(struct node_task *round)
 
 void node_round_start(struct node *node, struct node_task *round)
 {
-    struct list *link;
-
     ensure(list_is_empty(&round->round.batch));
     if (list_is_empty(&round->round.waiting)) {
         node_round_idle(node, round);
@@ -106,9 +104,7 @@ void node_round_start(struct node *node, struct node_task *round)
         round_unpark_all(round);
         list_take_all(&left, &round->round.waiting);
         round_end(node, round);
-        while ((link = list_pop_front(&left))) {
-            struct node_task *task = list_entry(link, struct node_task, in_load);
-
+        list_drain (struct node_task, task, &left, in_load) {
             if (node_task_runs(task))
                 node_task_begin(node, task); /* the key has other owners or another partition now */
             else
@@ -155,10 +151,10 @@ void node_strong_resume(struct node *node, struct node_task *round)
 bool node_round_take(struct node *node, struct node_task *round, round_filter *filter,
                      struct list *taken)
 {
-    list_for_each_safe (&round->round.waiting, link) {
-        if (filter(node, list_entry(link, struct node_task, in_load))) {
-            list_remove(link);
-            list_push_back(taken, link);
+    list_each_safe (struct node_task, task, &round->round.waiting, in_load) {
+        if (filter(node, task)) {
+            list_remove(&task->in_load);
+            list_push_back(taken, &task->in_load);
         }
     }
     return !list_is_empty(taken);
@@ -171,15 +167,13 @@ static bool round_returns(struct node *node, const struct node_task *task)
 
 bool node_round_hand_back(struct node *node, struct node_task *round)
 {
-    struct list *link, back;
+    struct list back;
 
     list_init(&back);
     if (!node_round_take(node, round, round_returns, &back))
         return false;
     round_unpark_all(round);
-    while ((link = list_pop_front(&back))) {
-        struct node_task *task = list_entry(link, struct node_task, in_load);
-
+    list_drain (struct node_task, task, &back, in_load) {
         if (task->kind == TASK_OP)
             node_task_fail(node, task, STATUS_NOT_OWNER); /* its entry peer sends it again */
         else
@@ -193,12 +187,9 @@ bool node_round_hand_back(struct node *node, struct node_task *round)
 /* Returns the latest of `deadline` and those of the requests in a list. */
 static instant round_latest(const struct list *tasks, instant deadline)
 {
-    list_for_each (tasks, link) {
-        const struct node_task *task = list_entry(link, struct node_task, in_load);
-
+    list_each (const struct node_task, task, tasks, in_load)
         if (node_task_runs(task) && task->deadline > deadline)
             deadline = task->deadline;
-    }
     return deadline;
 }
 
@@ -262,9 +253,7 @@ void node_round_retry(struct node *node, struct node_task *round, enum status st
         round->round.tries = 0; /* tasks that come later get attempts of their own */
     round->deadline = node->now + pause + ATTEMPT_US;
     node_task_pause_for(node, round, prng_below(&node->prng, pause) + 1);
-    while ((link = list_pop_front(&failed))) {
-        struct node_task *task = list_entry(link, struct node_task, in_load);
-
+    list_drain (struct node_task, task, &failed, in_load) {
         if (node_task_runs(task))
             node_task_fail(node, task, status);
         else
@@ -290,8 +279,8 @@ static uint64_t round_park_time(const struct node *node, const struct node_task 
 {
     instant until = instant_min(node->now + PARKED_US, node_queue_deadline(node, round));
 
-    list_for_each (&round->round.parked, link)
-        until = instant_min(until, list_entry(link, struct node_task, in_load)->coord.parked_until);
+    list_each (struct node_task, task, &round->round.parked, in_load)
+        until = instant_min(until, task->coord.parked_until);
     return until > node->now ? until - node->now : 1;
 }
 

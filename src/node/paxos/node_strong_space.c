@@ -110,19 +110,16 @@ enum status node_strong_admits(struct node *node, struct node_task *task,
 
 bool node_strong_may_use_reserve(const struct node_task *round)
 {
-    list_for_each (&round->round.batch, link) {
-        const struct node_task *task = list_entry(link, struct node_task, in_load);
-
+    list_each (const struct node_task, task, &round->round.batch, in_load)
         if (node_task_runs(task) && task->coord.adds_data)
             return false;
-    }
     return true;
 }
 
 bool node_strong_has_client(const struct node_task *round)
 {
-    list_for_each (&round->round.waiting, link)
-        if (node_task_runs(list_entry(link, struct node_task, in_load)))
+    list_each (struct node_task, task, &round->round.waiting, in_load)
+        if (node_task_runs(task))
             return true;
     return false;
 }

@@ -19,8 +19,8 @@ static bool together_put(struct node *node, struct node_task *round, struct node
         return false;
     }
     node_log_put(node, log, &write, 1);
-    list_for_each (&round->round.batch, link)
-        list_entry(link, struct node_task, in_load)->coord.is_sent = true;
+    list_each (struct node_task, task, &round->round.batch, in_load)
+        task->coord.is_sent = true;
     return true;
 }
 
@@ -72,8 +72,8 @@ static bool together_spreads(struct node *node, struct node_task *round)
     enum status status;
     bool is_needed = false;
 
-    list_for_each (&round->round.batch, link)
-        is_needed |= node_strong_succeeds_at_all(list_entry(link, struct node_task, in_load));
+    list_each (struct node_task, task, &round->round.batch, in_load)
+        is_needed |= node_strong_succeeds_at_all(task);
     if (!is_needed)
         return false;
     round->gc = node_gc_number(node, round->hash_prefix);

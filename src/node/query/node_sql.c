@@ -22,9 +22,7 @@ struct node_sql *node_sql(struct node *node)
 /* Continues all queries and indexes. Everything else only records what has happened. */
 static void node_sql_tick(struct node *node)
 {
-    list_for_each (&node->state.sql->jobs, link) {
-        struct sql_job *job = list_entry(link, struct sql_job, in_jobs);
-
+    list_each (struct sql_job, job, &node->state.sql->jobs, in_jobs) {
         if (node->now >= job->deadline)
             job->work->is_cancelled = true;
         else
@@ -47,12 +45,10 @@ void node_sql_work(struct node *node, struct sql_job *job)
 
 void node_sql_worked(struct node *node, const struct work *work)
 {
-    list_for_each (&node->state.sql->jobs, link) {
-        struct sql_job *job = list_entry(link, struct sql_job, in_jobs);
-
+    list_each (struct sql_job, job, &node->state.sql->jobs, in_jobs) {
         if (job->work != work)
             continue;
-        list_remove(link);
+        list_remove(&job->in_jobs);
         node->state.sql->job_count--;
         job->finish(node, job);
         node_wake_by(node, SUBSYSTEM_SQL, node->now);
@@ -99,12 +95,9 @@ void node_sql_message(struct node *node, uint64_t peer, const struct frame *fram
     }
     if (message->kind == MESSAGE_INDEXES)
         node_index_message(node, peer, frame, &message->indexes);
-    list_for_each (&sql->running, link) {
-        struct sql_run *run = list_entry(link, struct sql_run, in_runs);
-
+    list_each (struct sql_run, run, &sql->running, in_runs)
         if (message->kind == MESSAGE_SQL_MAPPED && run->gathering.request == frame->request)
             node_gathering_answered(node, run, peer, &message->sql_mapped);
-    }
     node_wake_by(node, SUBSYSTEM_SQL, node->now);
 }
 
@@ -114,17 +107,14 @@ static void node_sql_lost(struct node *node, uint64_t id8, link_id unsent)
     (void)unsent;
     if (!node->state.sql)
         return;
-    list_for_each (&node->state.sql->running, link) {
-        node_gathering_answered(node, list_entry(link, struct sql_run, in_runs), id8,
+    list_each (struct sql_run, run, &node->state.sql->running, in_runs) {
+        node_gathering_answered(node, run, id8,
                                 &(struct message_sql_mapped){.status = STATUS_CLOSED});
         node_wake_by(node, SUBSYSTEM_SQL, node->now);
     }
-    list_for_each (&node->state.sql->jobs, link) {
-        struct sql_job *job = list_entry(link, struct sql_job, in_jobs);
-
+    list_each (struct sql_job, job, &node->state.sql->jobs, in_jobs)
         if (job->peer == id8)
             job->work->is_cancelled = true;
-    }
 }
 
 /* --- the store */
@@ -164,15 +154,11 @@ static void node_sql_reopened(struct node *node)
 static void node_sql_close(struct node *node)
 {
     struct node_sql *sql = node->state.sql;
-    struct list *link;
 
     if (!sql)
         return;
-    while ((link = list_pop_front(&sql->jobs))) {
-        struct sql_job *job = list_entry(link, struct sql_job, in_jobs);
-
+    list_drain (struct sql_job, job, &sql->jobs, in_jobs)
         job->finish(NULL, job);
-    }
     node_wake(node, SUBSYSTEM_SQL, INSTANT_NEVER);
     node_runs_close(sql);
     node_memos_drop(sql, INSTANT_NEVER);

@@ -109,13 +109,10 @@ void node_memo_keep(struct node *node, struct sql_memo *memo, uint32_t partition
 
 void node_memos_changed(struct node_sql *sql, struct slice ns, uint32_t partition)
 {
-    list_for_each (&sql->digests, link) {
-        struct sql_memo *memo = list_entry(link, struct sql_memo, in_memos);
-
+    list_each (struct sql_memo, memo, &sql->digests, in_memos)
         if (partition - memo->first < memo->count &&
             slice_equal(slice_of(memo->ns, memo->ns_size), ns))
             memo->digests[partition - memo->first].changed = sql->ticks;
-    }
 }
 
 void node_memos_drop(struct node_sql *sql, instant before)

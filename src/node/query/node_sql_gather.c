@@ -348,8 +348,7 @@ static void gathering_begin_lookup(struct node *node, struct sql_run *run, struc
 
     gathering->layout = place_layout(node->place);
     gathering_stage(node, gathering, STAGE_INDEX);
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t peer = id_prefix(&record->id);
 
         if (record->state != PLACE_OUT && record->state != PLACE_GONE &&

@@ -83,8 +83,7 @@ static bool replica_recall(struct node *node, struct sql_map *map)
     bool has_work = map->source.size > 0;
     bool may_report_sync = !has_work && node_is_counted(node) && sql_space_is_scanned(&map->space);
 
-    for (uint32_t i = 0; i < map->part_count; i++) {
-        struct sql_part *part = &map->parts[i];
+    array_each (struct sql_part, part, map->parts, map->part_count) {
         const struct sql_digest *known =
             digests ? &digests->digests[part->partition - digests->first] : NULL;
         struct blob *columns = cache ? cache->columns[part->partition - cache->first] : NULL;
@@ -115,8 +114,7 @@ static void replica_remember(struct node *node, struct replica_job *job)
     struct sql_memo *digests = node_memo(node, &map->space, SLICE_NONE);
     struct sql_memo *cache = map->source.size ? node_memo(node, &map->space, map->source) : NULL;
 
-    for (uint32_t i = 0; i < map->part_count; i++) {
-        const struct sql_part *part = &map->parts[i];
+    array_each (const struct sql_part, part, map->parts, map->part_count) {
         struct sql_digest *known =
             digests ? &digests->digests[part->partition - digests->first] : NULL;
 

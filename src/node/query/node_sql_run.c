@@ -33,10 +33,9 @@ static ticket *run_askers(const struct sql_run *run)
 
 struct sql_run *node_run_find(struct node *node, uint64_t gather)
 {
-    list_for_each (&node->state.sql->running, link) {
-        if (list_entry(link, struct sql_run, in_runs)->gathering.id == gather)
-            return list_entry(link, struct sql_run, in_runs);
-    }
+    list_each (struct sql_run, run, &node->state.sql->running, in_runs)
+        if (run->gathering.id == gather)
+            return run;
     return NULL;
 }
 
@@ -128,9 +127,7 @@ void node_sql_ask(struct node *node, const struct op *op, ticket asker)
 
 static void runs_cancel(struct node *node, struct list *runs, ticket asker)
 {
-    list_for_each (runs, link) {
-        struct sql_run *run = list_entry(link, struct sql_run, in_runs);
-
+    list_each (struct sql_run, run, runs, in_runs) {
         for (size_t i = 0; i < run_asker_count(run); i++) {
             if (run_askers(run)[i] != asker)
                 continue;
@@ -272,9 +269,8 @@ static size_t run_bytes_max(struct node *node, const struct sql_run *run)
 {
     size_t others = 0, all = node->config.sql_memory / 4;
 
-    list_for_each (&node->state.sql->running, link) {
-        others += list_entry(link, struct sql_run, in_runs)->size;
-    }
+    list_each (struct sql_run, other, &node->state.sql->running, in_runs)
+        others += other->size;
     others -= run->size;
     return others < all ? all - others : 0;
 }
@@ -420,24 +416,22 @@ void node_runs_tick(struct node *node)
     struct node_sql *sql = node->state.sql;
     uint32_t running = 0, busy = 0;
 
-    list_for_each_safe (&sql->running, link)
-        run_step(node, list_entry(link, struct sql_run, in_runs));
-    list_for_each (&sql->running, link) {
+    list_each_safe (struct sql_run, run, &sql->running, in_runs)
+        run_step(node, run);
+    list_each (struct sql_run, run, &sql->running, in_runs) {
         running++;
-        busy += !list_entry(link, struct sql_run, in_runs)->awaits_client;
+        busy += !run->awaits_client;
     }
     if (!list_is_empty(&sql->queued) && (node->is_place_due || node_clock_waits(node))) {
         node_wake_by(node, SUBSYSTEM_SQL, node->now + CLOCK_WAIT_US);
         running = RUNNING_MAX;
     } else if (!list_is_empty(&sql->queued) &&
                node_clock_check(node, &(struct op){.kind = OP_SQL}) != STATUS_OK) {
-        list_for_each (&sql->queued, link)
-            list_entry(link, struct sql_run, in_runs)->failure.status = STATUS_UNREACHABLE;
+        list_each (struct sql_run, run, &sql->queued, in_runs)
+            run->failure.status = STATUS_UNREACHABLE;
         running = RUNNING_MAX;
     }
-    list_for_each_safe (&sql->queued, link) {
-        struct sql_run *run = list_entry(link, struct sql_run, in_runs);
-
+    list_each_safe (struct sql_run, run, &sql->queued, in_runs) {
         if (running < RUNNING_MAX && busy < BUSY_MAX && run_asker_count(run) > 0 &&
             node->now < run->deadline &&
             (run->is_alone || node->now >= run->started + SHARE_WAIT_US ||

@@ -271,8 +271,7 @@ static uint64_t evict_in_flight(struct node *node, struct evictor *evictor)
 {
     uint64_t bytes = 0;
 
-    for (uint32_t i = 0; i < EVICT_VICTIMS_MAX; i++) {
-        struct evict_victim *victim = &evictor->victims[i];
+    array_each (struct evict_victim, victim, evictor->victims, EVICT_VICTIMS_MAX) {
         const struct evict_entry *entry =
             victim->id ? node_evict_index_find(&evictor->index, victim->id) : NULL;
         bool is_gone = !entry || !entry->is_victim; /* or it was written again since */

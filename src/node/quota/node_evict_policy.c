@@ -36,9 +36,7 @@ bool node_evict_allows(const struct node *node, const struct evictor *evictor, s
     if (needs_ttl && !crdt_object_is_plain(object) &&
         !node_space_is_strong(node, node_evict_ns(evictor), key))
         return false;
-    for (unsigned i = 0; i < object->value_count; i++) {
-        const struct crdt_value *value = &object->values[i];
-
+    array_each (const struct crdt_value, value, object->values, object->value_count) {
         if (value->kind == CRDT_TOMBSTONE || value->kind == CRDT_END)
             continue;
         if (value->kind == CRDT_TABLE || policy_is_protected(value) ||

@@ -223,12 +223,9 @@ uint64_t node_quota_data(const struct crdt_object *object)
 {
     uint64_t data = 0;
 
-    for (unsigned i = 0; i < object->value_count; i++) {
-        const struct crdt_value *value = &object->values[i];
-
+    array_each (const struct crdt_value, value, object->values, object->value_count)
         if (value->kind != CRDT_TOMBSTONE && value->kind != CRDT_END)
             data += 1 + crdt_copy_meta(value).size + quota_body(value);
-    }
     return data;
 }
 

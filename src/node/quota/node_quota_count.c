@@ -88,9 +88,7 @@ static void count_all(struct node *node)
 /* Nothing is left to count. */
 static void count_is_over(struct node *node)
 {
-    for (uint32_t i = 0; i < node->state.quotas->count; i++) {
-        struct node_quota *quota = &node->state.quotas->items[i];
-
+    array_each (struct node_quota, quota, node->state.quotas->items, node->state.quotas->count) {
         if (!quota->is_counted)
             node_trace(node, TRACE_QUOTA_COUNTED, quota->name, quota->part, 0);
         quota->is_counted = true;

@@ -177,8 +177,7 @@ static bool sum_add(struct node *node, struct node_quota *quota, const struct me
 
     if (!sum_is_known(node, quota))
         return false;
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t id8 = id_prefix(&record->id);
         const struct node_peer *peer;
         const struct quota_told *told;
@@ -217,8 +216,7 @@ void node_quota_sum(struct node *node)
     if (node->now < quotas->sum_at)
         return;
     quotas->sum_at = node->now + SUM_US;
-    for (uint32_t i = 0; i < quotas->count; i++) {
-        struct node_quota *quota = &quotas->items[i];
+    array_each (struct node_quota, quota, quotas->items, quotas->count) {
         uint64_t home = node_quota_home(node, quota->name);
         struct message used = {.kind = MESSAGE_USED,
                                .used = {.name = quota->name,

@@ -33,8 +33,7 @@ static bool farewell_is_known(struct node *node)
 {
     uint32_t others = 0, known = 0, asked = 0;
 
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t id8 = id_prefix(&record->id);
         struct node_peer *peer = id8 == node->self ? NULL : node_peer(node, id8);
 

@@ -186,8 +186,7 @@ static uint64_t forget_choose(struct node *node)
     uint64_t after = INSTANT_MS(node->config.forget_after_ms);
     const struct swim_view *first = NULL;
 
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         const struct swim_view *view = swim_find(node->swim, id_prefix(&record->id));
 
         if (record->state == PLACE_OUT || record->state == PLACE_GONE || !view ||

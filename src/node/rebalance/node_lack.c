@@ -41,11 +41,8 @@ static bool lack_is_untold(struct node *node)
 
     if (!node_has_strong(node) || !lack_has_place(node))
         return false; /* when there is something to tell, and whom */
-    for (uint32_t i = 0; i < node->writes.capacity; i++) {
-        const struct node_write *write = pool_at(&node->writes, i);
-
+    pool_each (const struct node_write, write, &node->writes)
         is_untold |= write->ticket != 0 && write->ticket >> 32 <= node->state.move->life_write;
-    }
     return is_untold;
 }
 
@@ -75,11 +72,8 @@ static void lack_report_loss(struct node *node)
     }
     if (node_has_lost_rows(node) || node->lost_classes == 0 || node->ports.store.is_immediate)
         return;
-    for (uint32_t i = 0; i < place_spaces_count(node->spaces); i++) {
-        const struct space_record *record = place_spaces_at(node->spaces, i);
-
+    place_spaces_each (record, node->spaces)
         used |= 1u << node_class(node, slice_of(record->name, record->name_size));
-    }
     if (!(used & node->lost_classes))
         return;
     node->state.move->has_lost_rows = true;

@@ -22,11 +22,8 @@ static unsigned loss_count_forgotten(const struct node *node, enum place_state s
 {
     unsigned count = 0;
 
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-
+    place_each (record, node->place)
         count += record->state == state && node_is_forgotten(record);
-    }
     return count;
 }
 
@@ -54,9 +51,7 @@ bool node_is_ownerless(const struct node *node)
 {
     bool has_forgotten = false;
 
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-
+    place_each (record, node->place) {
         if (place_is_in_base(record->state))
             return false;
         has_forgotten |= node_is_forgotten(record);

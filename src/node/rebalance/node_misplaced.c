@@ -241,13 +241,10 @@ static void misplaced_walked(struct node *node, enum status status)
 /* Tells whether a commit that was begun before the change will bring one more. */
 static bool misplaced_is_coming(struct node *node)
 {
-    for (uint32_t i = 0; i < node->writes.capacity; i++) {
-        const struct node_write *write = pool_at(&node->writes, i);
-
+    pool_each (const struct node_write, write, &node->writes)
         if (write->ticket != 0 && write->is_object &&
             node_row_is_misplaced(node, blob_slice(write->row_key)))
             return true;
-    }
     return false;
 }
 

@@ -106,8 +106,7 @@ static bool new_owner_asks(struct node *node, uint64_t subject)
 {
     if (new_owner_state(node, subject) != PLACE_GONE)
         return subject == node->self;
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t id8 = id_prefix(&record->id);
 
         if (id8 < node->self && record->state == PLACE_ACTIVE && node_peer_is_reachable(node, id8))

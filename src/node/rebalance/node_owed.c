@@ -126,14 +126,11 @@ static void node_owed_tick(struct node *node)
 
 static bool owed_is_left(struct node *node, uint64_t peer)
 {
-    for (uint32_t i = 0; i < node->writes.capacity; i++) {
-        const struct node_write *write = pool_at(&node->writes, i);
-
+    pool_each (const struct node_write, write, &node->writes)
         if (write->ticket != 0 && write->is_object &&
             !place_owns(node->place, write->partition, node->self) &&
             place_owns(node->place, write->partition, peer))
             return true;
-    }
     for (uint32_t p = 0; p < place_partition_count(node->place); p++)
         if (place_owns(node->place, p, peer) && node_handoff_is_left(node, p))
             return true;

@@ -49,8 +49,7 @@ static uint32_t ownerless_list(struct node *node, struct candidate *list)
 {
     uint32_t count = 0;
 
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t id8 = id_prefix(&record->id);
 
         if (ownerless_rating(record) > 0 && node_peer_is_up(node, id8))
@@ -85,8 +84,7 @@ static bool ownerless_is_confirmed(struct node *node)
 {
     bool has_witness = false;
 
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
+    swim_each (view, node->swim) {
         uint64_t id8 = id_prefix(&view->id);
         const struct place_record *record = place_find(node->place, id8);
         unsigned state = record ? record->state : 0;

@@ -106,12 +106,9 @@ static uint64_t place_latest(struct node *node, const struct place_record *known
 {
     uint64_t latest = known ? known->stamp : 0;
 
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-
+    place_each (record, node->place)
         if (record->state != PLACE_ACTIVE && record->state != PLACE_OUT && record->stamp > latest)
             latest = record->stamp;
-    }
     return latest;
 }
 
@@ -339,8 +336,7 @@ void node_place_start(struct node *node)
 /* Those who leave the view stay known by their address: what is under way goes on. */
 static void cell_part(struct node *node, unsigned view)
 {
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *member = swim_at(node->swim, i);
+    swim_each (member, node->swim) {
         struct node_peer *peer = node_peer(node, id_prefix(&member->id));
 
         if (peer && !node_is_in_cell(node, &member->id))

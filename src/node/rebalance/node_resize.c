@@ -26,9 +26,7 @@ static bool resize_has_quorums(struct node *node, unsigned replicas)
 {
     unsigned peers = 0, down = 0;
 
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-
+    place_each (record, node->place) {
         if (!place_is_in_base(record->state) || record->weight == 0)
             continue;
         peers++;
@@ -84,12 +82,9 @@ void node_resize_inherit(struct node *node)
 /* Returns whether this peer has the lowest id of the active peers that are up. */
 static bool resize_is_first(struct node *node)
 {
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-
+    place_each (record, node->place)
         if (record->state == PLACE_ACTIVE && node_peer_is_up(node, id_prefix(&record->id)))
             return id_prefix(&record->id) == node->self;
-    }
     return false;
 }
 

@@ -30,9 +30,7 @@ static void sequence_encode(struct node *node, struct writer *out)
         write_u64(out, own->gaps[i].from);
         write_u64(out, own->gaps[i].to);
     }
-    list_for_each (&node->peer_list, at) {
-        const struct node_peer *peer = list_entry(at, struct node_peer, in_peers);
-
+    list_each (const struct node_peer, peer, &node->peer_list, in_peers) {
         if (peer->sequence && swim_find(node->swim, peer->id8)) {
             write_u64(out, peer->id8);
             write_u64(out, peer->sequence);
@@ -98,12 +96,9 @@ static void sequence_stored(struct node *node, const struct node_write *write, e
     if (status != STATUS_OK || own->announced == own->saved)
         return;
     own->announced = own->saved;
-    list_for_each (&node->peer_list, at) {
-        const struct node_peer *peer = list_entry(at, struct node_peer, in_peers);
-
+    list_each (const struct node_peer, peer, &node->peer_list, in_peers)
         if (peer->link && peer->link->state == LINK_READY)
             (void)node_send_plain(node, peer->id8, &message);
-    }
 }
 
 static void sequence_save(struct node *node)
@@ -211,9 +206,7 @@ static void node_sequence_linked(struct node *node, struct node_link *link)
 
 void node_sequence_booted(struct node *node)
 {
-    list_for_each (&node->peer_list, at) {
-        struct node_peer *peer = list_entry(at, struct node_peer, in_peers);
-
+    list_each (struct node_peer, peer, &node->peer_list, in_peers) {
         sequence_check(node, peer->sequence_seen);
         if (peer->link && peer->link->state == LINK_READY)
             node_sequence_linked(node, peer->link);

@@ -44,8 +44,7 @@ static bool step_count(struct node *node, uint32_t count[2])
     bool are_there = true;
 
     count[0] = count[1] = 0;
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t id8 = id_prefix(&record->id);
 
         if (record->state == PLACE_OUT)
@@ -153,8 +152,7 @@ static bool step_is_mine(struct node *node)
 {
     bool is_first = true;
 
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t id8 = id_prefix(&record->id);
 
         if (id8 != node->self && place_is_step(node->place, id8))

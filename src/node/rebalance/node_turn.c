@@ -20,8 +20,7 @@ static bool turn_is_agreed(struct node *node)
     uint32_t listed[2] = {0}, agreed[2] = {0};
     bool is_step = place_is_step(node->place, node->self);
 
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         unsigned half = place_half(node->place, id_prefix(&record->id));
         bool is_yes = node_forget_agrees(node, id_prefix(&record->id), FORGET_DONE);
 

@@ -100,8 +100,7 @@ static uint64_t conflicts_in_cell(struct node *node)
     struct place_owners owners;
 
     place_owners(node->place, 0, &owners);
-    list_for_each (&node->peer_list, link) {
-        const struct node_peer *peer = list_entry(link, struct node_peer, in_peers);
+    list_each (const struct node_peer, peer, &node->peer_list, in_peers) {
         const struct place_record *record = place_find(node->place, peer->id8);
 
         if (peer->id8 != node->self && record && place_is_in_base(record->state))

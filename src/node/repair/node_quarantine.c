@@ -24,13 +24,10 @@ static struct node_quarantined *quarantine_find(const struct node *node, struct 
 bool node_partition_is_quarantined(const struct node *node, uint32_t partition)
 {
     if (node->quarantined.count > 0)
-        list_for_each (&node->state.quarantine->rows, link) {
-            const struct node_quarantined *row = list_entry(link, struct node_quarantined, in_rows);
-
+        list_each (const struct node_quarantined, row, &node->state.quarantine->rows, in_rows)
             if (!row->is_stuck &&
                 place_partition(node->place, bytes_load_u64(row->row_key->data)) == partition)
                 return true;
-        }
     return false;
 }
 
@@ -195,9 +192,7 @@ static void node_quarantine_tick(struct node *node)
     node_wake(node, SUBSYSTEM_QUARANTINE, node->now + QUARANTINE_TICK_US);
     if (node->phase != NODE_OPEN || node->is_read_only)
         return;
-    list_for_each_safe (&node->state.quarantine->rows, link) {
-        struct node_quarantined *row = list_entry(link, struct node_quarantined, in_rows);
-
+    list_each_safe (struct node_quarantined, row, &node->state.quarantine->rows, in_rows) {
         if (node->state.quarantine->tasks >= QUARANTINE_TASKS_MAX)
             return;
         if (!row->is_asked && row->again <= node->now)
@@ -257,10 +252,8 @@ void node_quarantine_gone(struct node *node, struct node_task *task, enum status
 /* Another cluster was found, or the node ends. */
 static void node_quarantine_reset(struct node *node)
 {
-    struct list *link;
-
-    while ((link = list_pop_front(&node->state.quarantine->rows)))
-        quarantine_release(node, list_entry(link, struct node_quarantined, in_rows));
+    list_drain (struct node_quarantined, quarantined, &node->state.quarantine->rows, in_rows)
+        quarantine_release(node, quarantined);
 }
 
 static bool quarantine_open(struct node *node)

@@ -71,12 +71,9 @@ static instant rounds_next(struct node *node)
 
     if (sync_is_pulling(node->sync))
         return soon;
-    list_for_each (&node->peer_list, link) {
-        const struct node_peer *peer = list_entry(link, struct node_peer, in_peers);
-
+    list_each (const struct node_peer, peer, &node->peer_list, in_peers)
         if (peer->sync_at < next && rounds_pulls_from(node, peer))
             next = peer->sync_at;
-    }
     return next > soon ? next : soon;
 }
 
@@ -89,9 +86,7 @@ static uint64_t rounds_rest(const struct node *node)
 
 void node_rounds_restart(struct node *node)
 {
-    list_for_each (&node->peer_list, link) {
-        struct node_peer *peer = list_entry(link, struct node_peer, in_peers);
-
+    list_each (struct node_peer, peer, &node->peer_list, in_peers) {
         peer->sync_at = 0;
         peer->zone_tries =
             peer->id8 == node->self || node_peer_is_remote(node, peer->id8) ? 0 : SYNC_ZONE_TRIES;
@@ -103,12 +98,9 @@ void node_rounds_restart(struct node *node)
  * first, so that the later rounds with other zones transfer only the differences. */
 static bool rounds_stay_in_zone(struct node *node)
 {
-    list_for_each (&node->peer_list, link) {
-        const struct node_peer *peer = list_entry(link, struct node_peer, in_peers);
-
+    list_each (const struct node_peer, peer, &node->peer_list, in_peers)
         if (peer->zone_tries > 0 && rounds_pulls_from(node, peer))
             return true;
-    }
     return node_layout_is_new(node); /* node_rounds_restart may be about to be called */
 }
 
@@ -120,9 +112,7 @@ static void rounds_begin(struct node *node)
     bool stays_in_zone = rounds_stay_in_zone(node);
     enum status status;
 
-    list_for_each_safe (&node->peer_list, link) {
-        struct node_peer *peer = list_entry(link, struct node_peer, in_peers);
-
+    list_each_safe (struct node_peer, peer, &node->peer_list, in_peers) {
         if (sync_is_pulling(node->sync))
             return;
         if (peer->sync_at > node->now || !rounds_pulls_from(node, peer) ||
@@ -136,8 +126,9 @@ static void rounds_begin(struct node *node)
         if (status == STATUS_OK) /* BUSY: what it compares is of the time it began */
             peer->pulled_at = node->now;
         peer->sync_at = node->now + prng_jitter(&node->prng, rounds_rest(node), 25);
-        list_remove(link); /* behind the others, so that few rounds at once serve all peers */
-        list_push_back(&node->peer_list, link);
+        list_remove(
+            &peer->in_peers); /* behind the others, so that few rounds at once serve all peers */
+        list_push_back(&node->peer_list, &peer->in_peers);
         metric_add(&node->metrics, METRIC_SYNC_ROUNDS, 1);
     }
 }

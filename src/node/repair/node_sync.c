@@ -19,9 +19,7 @@ static void node_leaf_loaded(struct node *node, struct node_read *read, const st
     struct node_listed *listed = effects_alloc(node->fx, sizeof(*listed));
     uint32_t count = 0;
 
-    for (uint32_t i = 0; i < event->loaded.count; i++) {
-        const struct store_row *row = &event->loaded.rows[i];
-
+    array_each (const struct store_row, row, event->loaded.rows, event->loaded.count) {
         if (!node_row_decode(row, &node->object_a)) {
             node_row_quarantine(node, row->key);
             continue; /* without a place in quarantine: the other side's copy replaces it */

@@ -105,9 +105,7 @@ static void run_listed(struct node *node, struct rollback_run *run, const struct
     node_past_note_read(node, &run->op);
     run->listing = (struct rollback_wait){0};
     run->page.size = run->page_at = 0;
-    for (uint32_t i = 0; i < result->list.item_count; i++) {
-        const struct result_item *item = &result->list.items[i];
-
+    array_each (const struct result_item, item, result->list.items, result->list.item_count) {
         last = item->key;
         if (rollback_is_reserved(node, run->op.ns, item->key))
             last = slice_text(FILE_RESERVED "\xff");

@@ -257,8 +257,7 @@ static enum status key_compare_elements(struct rollback_key *key, const struct r
     key->has_more_elements = page->is_truncated;
     if (page->is_truncated && !node_row_split(page->next, &ns, &last))
         return STATUS_CORRUPT;
-    for (uint32_t i = 0; i < page->item_count; i++) {
-        const struct result_item *item = &page->items[i];
+    array_each (const struct result_item, item, page->items, page->item_count) {
         struct slice past =
             key->past.is_collection || !key->past.is_live ? item->object : SLICE_NONE;
         struct rollback_row row;

@@ -58,10 +58,10 @@ bool node_atomic_holds(const struct node *node, struct slice row_key)
 
 void node_atomic_end(struct node *node)
 {
-    struct list waiters, *link;
+    struct list waiters;
 
     node->state.io->atomic_writes--;
     list_take_all(&waiters, &node->state.io->atomic_waiters);
-    while ((link = list_pop_front(&waiters)))
-        node_task_load(node, list_entry(link, struct node_task, in_load));
+    list_drain (struct node_task, task, &waiters, in_load)
+        node_task_load(node, task);
 }

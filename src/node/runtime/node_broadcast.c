@@ -195,12 +195,9 @@ void node_broadcast_subtree_replied(struct node *node, struct node_task *task, u
 
 void node_broadcasts_check(struct node *node, const struct broadcast_kind *kind)
 {
-    for (uint32_t i = 0; i < node->tasks.capacity; i++) {
-        struct node_task *task = pool_at(&node->tasks, i);
-
+    pool_each (struct node_task, task, &node->tasks)
         if (node_broadcast_find(node, kind, task->id))
             broadcast_check(node, task);
-    }
 }
 
 uint32_t node_broadcast_count(uint32_t subtrees)
@@ -291,8 +288,7 @@ bool node_poll_all(struct node *node, enum node_poll poll, uint64_t number,
     bool are_all = true, is_asking = node->now >= *ask_at;
 
     ensure(number != 0);
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t id8 = id_prefix(&record->id);
 
         if (record->state == PLACE_OUT || record->state == PLACE_GONE ||

@@ -522,8 +522,7 @@ void node_clock_show(struct node *node, struct result_cluster *cluster)
 
     clock_show_aftermath(node, cluster);
     middle = clock->is_known ? clock->agreed : middle;
-    for (uint32_t i = 0; i < clock->count; i++) {
-        const struct node_clock_heard *heard = &clock->heard[i];
+    array_each (const struct node_clock_heard, heard, clock->heard, clock->count) {
         int rank = node_rank(node, heard->id8);
 
         if (clock_apart(heard->began, middle) <= clock_apart(most, middle) || rank < 0 ||

@@ -80,12 +80,9 @@ bool node_is_expelled(const struct node *node, uint64_t id8)
 
 bool node_is_alive_at(const struct node *node, const struct address *address)
 {
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
-
+    swim_each (view, node->swim)
         if (view->rank == RANK_ALIVE && address_equal(&view->address, address))
             return true;
-    }
     return false;
 }
 
@@ -121,8 +118,7 @@ bool node_is_current(const struct self_record *record)
 
 bool node_is_upgraded(const struct node *node)
 {
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         const struct swim_view *view = swim_find(node->swim, id_prefix(&record->id));
 
         if (record->state != PLACE_OUT && record->state != PLACE_GONE &&

@@ -123,12 +123,10 @@ bool node_available_misses(struct node *node, uint64_t id8)
 
     if (id8 != node->self || !node->is_full)
         return known && known->misses_until > node->now;
-    list_for_each (&node->peer_list, link) { /* a refused write sets trail_at: node_full.c */
-        const struct node_peer *peer = list_entry(link, struct node_peer, in_peers);
-
+    list_each (const struct node_peer, peer, &node->peer_list,
+               in_peers) /* a refused write sets trail_at: node_full.c */
         if (peer->trail_at != 0 && node_peer_is_reachable(node, peer->id8))
             return true;
-    }
     return false;
 }
 
@@ -262,12 +260,9 @@ uint64_t node_available_recovery(const struct node *node)
 /* Returns another peer's report of the partitions that it is recovering, or NULL. */
 static const struct lacking_report *available_report_of(const struct node *node, uint64_t id8)
 {
-    for (unsigned i = 0; i < LACKING_MAX; i++) {
-        const struct lacking_report *slot = &node->state.lacking->reports[i];
-
+    array_each (const struct lacking_report, slot, node->state.lacking->reports, LACKING_MAX)
         if (slot->peer == id8 && slot->until > node->now)
             return slot;
-    }
     return NULL;
 }
 

@@ -376,12 +376,9 @@ static bool net_open(struct node *node)
 
 static void net_close(struct node *node)
 {
-    for (uint32_t i = 0; i < node->links.capacity; i++) {
-        struct node_link *link = pool_at(&node->links, i);
-
+    pool_each (struct node_link, link, &node->links)
         if (link->state != LINK_FREE)
             link_release(link);
-    }
     map_close(&node->state.net->link_by_id);
     map_close(&node->state.net->peer_by_id);
     pool_close(&node->links);

@@ -9,12 +9,9 @@ struct node_located {
 /* What is remembered of a partition of another cell; NULL: nothing, or no more. */
 struct node_found *node_owners_found(struct node *node, uint32_t partition)
 {
-    for (unsigned i = 0; i < NODE_FOUND_MAX; i++) {
-        struct node_found *found = &node->state.located->ranges[i];
-
+    array_each (struct node_found, found, node->state.located->ranges, NODE_FOUND_MAX)
         if (found->until > node->now && partition >= found->first && partition <= found->last)
             return found;
-    }
     return NULL;
 }
 

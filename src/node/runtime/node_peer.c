@@ -87,8 +87,7 @@ bool node_peer_is_up(struct node *node, uint64_t id8)
 
 uint64_t node_any_down(struct node *node)
 {
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t id8 = id_prefix(&record->id);
 
         if (record->state != PLACE_OUT && record->state != PLACE_GONE &&
@@ -126,8 +125,7 @@ bool node_has_majority(struct node *node, bool (*counts)(struct node *node, uint
     uint32_t listed = 0, counted = 0;
 
     ensure(node->place);
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t id8 = id_prefix(&record->id);
 
         if (record->state == PLACE_OUT)
@@ -186,8 +184,7 @@ uint64_t node_peer_named(struct node *node, struct slice text)
     const struct swim_view *named = NULL;
     uint64_t by_id = 0;
 
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
+    swim_each (view, node->swim) {
         struct label name = node_peer_name(node, id_prefix(&view->id));
         char prefix[2 * sizeof(uint64_t)];
 

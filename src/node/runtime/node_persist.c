@@ -86,12 +86,9 @@ static uint32_t persist_lists(struct node *node, struct store_row *rows)
 {
     uint32_t count = 0;
 
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
-
+    swim_each (view, node->swim)
         if (id_prefix(&view->id) != node->self)
             persist_named(node, &rows[count++], NODE_SYS_MEMBER, &view->id, view->record_bytes);
-    }
     for (uint32_t i = 0; node->place && i < place_count(node->place); i++) {
         uint8_t room[PLACE_RECORD_SIZE_MAX];
         struct writer out = writer_over(room, sizeof(room));

@@ -91,8 +91,7 @@ static uint64_t relay_choose(struct node *node, struct node_peer *peer)
 {
     uint64_t first = 0, next = 0, first_key = UINT64_MAX, next_key = UINT64_MAX;
 
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
+    swim_each (view, node->swim) {
         uint64_t id8 = id_prefix(&view->id), key = (uint64_t)view->rtt_us << 32 | id8 >> 32;
         const struct node_peer *relay =
             map_get(&node->state.net->peer_by_id, slice_of(&id8, sizeof(id8)));
@@ -172,12 +171,9 @@ static void relay_down(struct node *node, const struct node_link *link)
 
 static struct node_link *relay_through(struct node *node, uint64_t via)
 {
-    list_for_each (&node->state.net->relayed, at) {
-        struct node_link *link = list_entry(at, struct node_link, relay.in_relayed);
-
+    list_each (struct node_link, link, &node->state.net->relayed, relay.in_relayed)
         if (link->relay.via == via)
             return link;
-    }
     return NULL;
 }
 
@@ -193,8 +189,7 @@ void node_relay_lost(struct node *node, uint64_t id8)
  */
 static struct node_link *relay_find(struct node *node, const struct message_relay *message)
 {
-    list_for_each (&node->state.net->relayed, at) {
-        struct node_link *link = list_entry(at, struct node_link, relay.in_relayed);
+    list_each (struct node_link, link, &node->state.net->relayed, relay.in_relayed) {
         bool is_inbound = (link->id & LINK_INBOUND) != 0;
 
         if (link->relay.far == message->from && link->relay.number == message->link &&

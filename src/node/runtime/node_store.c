@@ -326,14 +326,11 @@ struct node_write *node_write_next(struct node *node, uint64_t write_ticket, str
 {
     struct node_write *next = NULL;
 
-    for (uint32_t i = 0; i < node->writes.capacity; i++) {
-        struct node_write *write = pool_at(&node->writes, i);
-
+    pool_each (struct node_write, write, &node->writes)
         if (write->ticket > write_ticket && write->is_object &&
             slice_equal(blob_slice(write->row_key), row_key) &&
             (!next || write->ticket < next->ticket))
             next = write;
-    }
     return next;
 }
 

@@ -109,13 +109,8 @@ void *node_defer(struct node *node, void (*handle)(struct node *node, const void
 
 void node_run_deferred(struct node *node)
 {
-    struct list *link;
-
-    while ((link = list_pop_front(&node->state.deferred->link))) {
-        const struct node_deferred *item = list_entry(link, struct node_deferred, link);
-
+    list_drain (const struct node_deferred, item, &node->state.deferred->link, link)
         item->handle(node, item->output);
-    }
 }
 
 static bool deferred_open(struct node *node)

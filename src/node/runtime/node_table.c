@@ -135,8 +135,7 @@ void node_table_places(struct node *node, uint64_t peer, uint64_t ranges, struct
     struct reader in = reader_over(brief);
     uint64_t id8 = 0, stamp = 0;
 
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t ours = id_prefix(&record->id);
 
         while (id8 < ours && reader_left(&in) >= 16) {

@@ -17,8 +17,8 @@
 static void trail_look(struct node *node)
 {
     node->state.net->is_trailing = false;
-    list_for_each (&node->peer_list, link)
-        node->state.net->is_trailing |= list_entry(link, struct node_peer, in_peers)->trail_at != 0;
+    list_each (struct node_peer, peer, &node->peer_list, in_peers)
+        node->state.net->is_trailing |= peer->trail_at != 0;
 }
 
 void node_trail_begin(struct node *node, uint64_t id8)

@@ -496,8 +496,7 @@ static enum status scan_pack(struct node *node, struct node_read *read, const st
 {
     struct slice ns = blob_slice(read->row_key);
 
-    for (uint32_t i = 0; i < event->loaded.count; i++) {
-        const struct store_row *row = &event->loaded.rows[i];
+    array_each (const struct store_row, row, event->loaded.rows, event->loaded.count) {
         struct slice body, row_ns, name;
 
         if (store_record_open(STORE_OBJ, row->key, row->value, &body) != STATUS_OK ||

@@ -63,13 +63,10 @@ static void drain_forward(struct node *node, uint64_t peer, const struct message
 {
     struct service_drain *drain = NULL;
 
-    list_for_each (&node->state.services->drains, at) {
-        struct service_drain *other = list_entry(at, struct service_drain, in_list);
-
+    list_each (struct service_drain, other, &node->state.services->drains, in_list)
         if (other->origin == peer && other->name == request->name &&
             other->marked == request->marked)
             drain = other;
-    }
     if (!drain &&
         (!node_is_ready(node) || !(drain = drain_add(node, request->name, request->marked))))
         return;

@@ -343,12 +343,9 @@ void node_remote_message(struct node *node, uint64_t peer, const struct message_
 
 void node_remote_cancel(struct node *node, ticket asker)
 {
-    list_for_each_safe (&node->state.services->remote.waits, link) {
-        struct remote_wait *wait = list_entry(link, struct remote_wait, in_list);
-
+    list_each_safe (struct remote_wait, wait, &node->state.services->remote.waits, in_list)
         if (wait->peer == 0 && wait->asker == asker)
             wait_free(node, wait);
-    }
 }
 
 instant node_remote_run(struct node *node)
@@ -356,9 +353,7 @@ instant node_remote_run(struct node *node)
     struct node_remote *remote = &node->state.services->remote;
     instant next = INSTANT_NEVER;
 
-    list_for_each_safe (&remote->waits, link) {
-        struct remote_wait *wait = list_entry(link, struct remote_wait, in_list);
-
+    list_each_safe (struct remote_wait, wait, &remote->waits, in_list) {
         remote_want(node, wait->from, wait->need); /* the cell may have split meanwhile */
         if (wait_is_open(node, wait)) {
             next = instant_min(next, wait->until);

@@ -249,13 +249,10 @@ void node_services_compare_shared(struct node *node, uint64_t peer,
 
 void node_services_placed(struct node *node)
 {
-    for (uint32_t i = 0; i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-
+    place_each (record, node->place)
         if (id_prefix(&record->id) != node->self && record->state != PLACE_OUT &&
             record->state != PLACE_GONE)
             return;
-    }
     services_set_compared(node);
 }
 
@@ -375,9 +372,7 @@ static enum status service_named(struct node *node, const struct op *op,
                                                                                    : STATUS_MISSING;
     }
     *found = NULL;
-    for (uint32_t i = 0; i < catalog_count(node->catalog); i++) {
-        const struct catalog_instance *instance = catalog_at(node->catalog, i);
-
+    catalog_each (instance, node->catalog) {
         if (instance->is_remote || !slice_equal(instance->id, op->service.id) ||
             (op->service.peer.size > 0 && instance->home != home))
             continue;

@@ -91,16 +91,14 @@ struct working_copy **node_script_copies(struct node *node, const struct node_tx
     size_t most = *count = txn ? txn->count : 0;
     struct working_copy **all;
 
-    list_for_each (scripts, link)
-        most += list_entry(link, struct txn_script, in_list)->count;
+    list_each (struct txn_script, script, scripts, in_list)
+        most += script->count;
     all = effects_alloc(node->fx, most * sizeof(struct working_copy *));
     for (uint32_t i = 0; i < *count; i++) {
         all[i] = node_txn_copy(node, txn, i);
         all[i]->mark = mark;
     }
-    list_for_each (scripts, link) {
-        const struct txn_script *script = list_entry(link, struct txn_script, in_list);
-
+    list_each (const struct txn_script, script, scripts, in_list) {
         for (uint32_t i = 0; i < script->count; i++) {
             if (script->parts[i].copy->mark != mark)
                 all[(*count)++] = script->parts[i].copy;
@@ -114,12 +112,8 @@ bool node_script_is_serial(const struct list *scripts, struct working_copy **cop
 {
     for (uint32_t i = 0; i < count; i++)
         copies[i]->expected = copies[i]->base_version;
-    list_for_each (scripts, link) {
-        const struct txn_script *script = list_entry(link, struct txn_script, in_list);
-
-        for (uint32_t i = 0; i < script->count; i++) {
-            const struct script_part *part = &script->parts[i];
-
+    list_each (const struct txn_script, script, scripts, in_list) {
+        array_each (const struct script_part, part, script->parts, script->count) {
             if (part->read != part->copy->expected)
                 return false;
             part->copy->expected = part->wrote;
@@ -207,8 +201,7 @@ void node_script_mark_dependent(struct working_copies *copies, uint32_t mark)
 
     while (is_more) {
         is_more = false;
-        list_for_each (&copies->queue, link) {
-            struct txn_script *script = list_entry(link, struct txn_script, in_list);
+        list_each (struct txn_script, script, &copies->queue, in_list) {
             bool touches = node_script_is_marked(script, mark);
 
             for (uint32_t i = 0; touches && i < script->count; i++) {
@@ -283,22 +276,17 @@ void node_script_start(struct node *node)
     bool writes = false;
 
     list_init(&runnable);
-    list_for_each (&copies->queue, link) {
-        struct txn_script *script = list_entry(link, struct txn_script, in_list);
-
+    list_each (struct txn_script, script, &copies->queue, in_list)
         for (uint32_t i = 0; i < script->count; i++)
             if (script->parts[i].copy->txn != 0)
                 script->parts[i].copy->mark = mark;
-    }
     node_script_mark_dependent(copies, mark);
-    list_for_each_safe (&copies->queue, link) {
-        struct txn_script *script = list_entry(link, struct txn_script, in_list);
-
+    list_each_safe (struct txn_script, script, &copies->queue, in_list) {
         if (node_script_is_marked(script, mark))
             continue;
         writes |= script->writes;
-        list_remove(link);
-        list_push_back(&runnable, link);
+        list_remove(&script->in_list);
+        list_push_back(&runnable, &script->in_list);
     }
     if (writes)
         script_submit(node, &runnable, FOR_SCRIPTS);

@@ -54,13 +54,11 @@ static void txn_start(struct node *node, struct node_txn *txn, bool will_lock)
  * is left to the outermost call, so the stack does not grow with the queue. */
 static void txn_start_ready(struct node *node)
 {
-    struct list *link;
-
     if (node->state.txns->is_starting)
         return;
     node->state.txns->is_starting = true;
-    while ((link = list_pop_front(&node->state.txns->ready)))
-        node_txn_start(node, list_entry(link, struct node_txn, in_queue));
+    list_drain (struct node_txn, txn, &node->state.txns->ready, in_queue)
+        node_txn_start(node, txn);
     node->state.txns->is_starting = false;
 }
 
@@ -474,8 +472,8 @@ static bool txn_reads_done(struct node *node, struct node_txn *txn)
 /* Returns whether a client still waits for the transaction. */
 static bool txn_is_wanted(const struct node_txn *txn)
 {
-    list_for_each (&txn->scripts, link)
-        if (list_entry(link, struct txn_script, in_list)->task)
+    list_each (struct txn_script, script, &txn->scripts, in_list)
+        if (script->task)
             return true;
     return txn->client != NULL;
 }

@@ -80,10 +80,7 @@ void node_txn_dequeue(struct node *node, struct node_txn *txn)
         else if (!queue_join(node, next, next->awaited_key))
             queue_admit(node, next);
     }
-    while ((link = list_pop_front(&late))) {
-        struct node_txn *next = list_entry(link, struct node_txn, in_queue);
-
+    list_drain (struct node_txn, next, &late, in_queue)
         if (!queue_join(node, next, next->awaited_key))
             queue_admit(node, next);
-    }
 }

@@ -42,13 +42,11 @@ static void script_undo(struct node *node, const struct node_txn *txn, struct li
     for (uint32_t i = 0; i < txn->count; i++)
         node_txn_copy(node, txn, i)->mark = mark;
     node_script_mark_dependent(copies, mark);
-    list_for_each_safe (&copies->queue, link) {
-        struct txn_script *script = list_entry(link, struct txn_script, in_list);
-
+    list_each_safe (struct txn_script, script, &copies->queue, in_list) {
         if (!node_script_is_marked(script, mark))
             continue;
-        list_remove(link);
-        list_push_back(lost, link);
+        list_remove(&script->in_list);
+        list_push_back(lost, &script->in_list);
         for (uint32_t i = 0; i < script->count; i++)
             node_copy_revert_to_submitted(node, script->parts[i].copy);
     }
@@ -135,12 +133,9 @@ static void script_relock(struct node *node, struct node_txn *txn)
 {
     uint32_t mark = ++node->state.txns->copies->last_mark;
 
-    list_for_each (&txn->scripts, link) {
-        const struct txn_script *script = list_entry(link, struct txn_script, in_list);
-
+    list_each (const struct txn_script, script, &txn->scripts, in_list)
         for (uint32_t i = 0; i < script->count; i++)
             script->parts[i].copy->mark = mark;
-    }
     for (uint32_t i = 0; i < txn->count; i++) {
         struct working_copy *copy = node_txn_copy(node, txn, i);
 

@@ -157,7 +157,7 @@ static void script_copy_loaded(struct node *node, struct node_txn *txn)
 {
     const struct txn_key *key = &txn->keys[0];
     struct working_copy *copy = node_copy_find(node, key->part.ns, key->part.key);
-    struct list waiting, *link;
+    struct list waiting;
 
     ensure(copy && copy->is_loading);
     copy->is_loading = false;
@@ -166,9 +166,7 @@ static void script_copy_loaded(struct node *node, struct node_txn *txn)
         node_copy_load(node, copy, blob_slice(key->answer), key->observed - 1);
     list_take_all(&waiting, &copy->waiting);
     copy->pins++; /* it must not be evicted during the replies */
-    while ((link = list_pop_front(&waiting))) {
-        struct node_task *task = list_entry(link, struct node_task, in_load);
-
+    list_drain (struct node_task, task, &waiting, in_load) {
         if (txn->status == STATUS_OK)
             script_answer(node, task, copy);
         else
@@ -224,9 +222,7 @@ static struct txn_script *script_parse(struct node *node, struct working_copies 
 /* Returns whether all working copies still have the versions that the script read. */
 static bool script_is_current(const struct node *node, struct txn_script *script)
 {
-    for (uint32_t i = 0; i < script->count; i++) {
-        struct script_part *part = &script->parts[i];
-
+    array_each (struct script_part, part, script->parts, script->count) {
         if (!part->copy || !part->copy->current || !script_take_version(part->copy, &part->steps))
             return false;
         if (part->steps.size > 0 && node->value_type->is_read_only(part->steps))
@@ -319,9 +315,7 @@ static bool script_fits(struct node *node, const struct node_txn *holder, const 
         copy->mark = mark;
     }
     keys += script_mark(script, mark);
-    list_for_each (others, link) {
-        const struct txn_script *other = list_entry(link, struct txn_script, in_list);
-
+    list_each (const struct txn_script, other, others, in_list) {
         size += other->memory->size;
         keys += script_mark(other, mark);
     }
@@ -383,8 +377,8 @@ static bool script_has_committed(const struct node *node, const struct txn_scrip
 
     if (!txn || txn->phase != PHASE_APPLY)
         return false;
-    list_for_each (&txn->scripts, link)
-        if (link == &script->in_list)
+    list_each (const struct txn_script, other, &txn->scripts, in_list)
+        if (other == script)
             return true;
     return false;
 }
@@ -407,9 +401,7 @@ bool node_script_expired(struct node *node, struct node_task *task)
         }
         return true;
     }
-    list_for_each (&node_working_copies(node)->scripts, link) {
-        struct txn_script *script = list_entry(link, struct txn_script, in_all);
-
+    list_each (struct txn_script, script, &node_working_copies(node)->scripts, in_all) {
         if (script->task != task)
             continue;
         if (node_txn_extend(node, task, true))

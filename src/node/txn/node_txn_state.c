@@ -137,8 +137,7 @@ uint64_t node_txn_latency(struct node *node)
         return TXN_RTTS * txns->rtt_us;
     txns->rtt_until = node->now + RTT_AGE_US;
     txns->rtt_us = 0;
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct swim_view *view = swim_at(node->swim, i);
+    swim_each (view, node->swim) {
         /* One probe that was answered after a pause raises the deviation more than the mean. */
         uint64_t steady = view->rtt_us > view->rtt_var_us ? view->rtt_us - view->rtt_var_us : 0;
 

@@ -159,8 +159,7 @@ static uint32_t balance_hot_above(struct balance *balance, instant now)
 
     if (balance->hot_above && now < balance->hot_at + HOT_KEPT_US)
         return balance->hot_above;
-    for (uint32_t i = 0; i < balance->count; i++) {
-        const struct balance_peer *peer = &balance->peers[i];
+    array_each (const struct balance_peer, peer, balance->peers, balance->count) {
         uint64_t load = balance_load(peer, now);
 
         if (now >= peer->heard + HOT_HEARD_US)

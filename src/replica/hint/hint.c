@@ -64,8 +64,8 @@ void hints_delete(struct hints *hints)
             free(hints->buckets[i]);
             hints->buckets[i] = next;
         }
-    list_for_each_safe (&hints->owners, link)
-        hint_owner_free(hints, list_entry(link, struct hint_owner, in_owners));
+    list_each_safe (struct hint_owner, owner, &hints->owners, in_owners)
+        hint_owner_free(hints, owner);
     free(hints->buckets);
     free(hints->open);
     free(hints);
@@ -123,12 +123,9 @@ static void hints_grow(struct hints *hints)
 
 struct hint_owner *hint_owner_find(const struct hints *hints, uint64_t id8)
 {
-    list_for_each (&hints->owners, link) {
-        struct hint_owner *owner = list_entry(link, struct hint_owner, in_owners);
-
+    list_each (struct hint_owner, owner, &hints->owners, in_owners)
         if (owner->id8 == id8)
             return owner;
-    }
     return NULL;
 }
 
@@ -159,12 +156,9 @@ static struct hint_owner *hint_owner_make(struct hints *hints, uint64_t id8)
 
 void hints_tidy(struct hints *hints)
 {
-    list_for_each_safe (&hints->owners, link) {
-        struct hint_owner *owner = list_entry(link, struct hint_owner, in_owners);
-
+    list_each_safe (struct hint_owner, owner, &hints->owners, in_owners)
         if (owner->count == 0 && owner->dropped == 0)
             hint_owner_free(hints, owner);
-    }
 }
 
 /* --- coming */
@@ -363,8 +357,8 @@ uint64_t hints_oldest_ms(const struct hints *hints)
 {
     uint64_t oldest = 0;
 
-    list_for_each (&hints->owners, link) {
-        uint64_t made = hint_owner_oldest_ms(list_entry(link, struct hint_owner, in_owners));
+    list_each (struct hint_owner, owner, &hints->owners, in_owners) {
+        uint64_t made = hint_owner_oldest_ms(owner);
 
         oldest = oldest == 0 || (made != 0 && made < oldest) ? made : oldest;
     }
@@ -373,8 +367,8 @@ uint64_t hints_oldest_ms(const struct hints *hints)
 
 bool hints_are_lost(const struct hints *hints)
 {
-    list_for_each (&hints->owners, link)
-        if (list_entry(link, struct hint_owner, in_owners)->dropped != 0)
+    list_each (struct hint_owner, owner, &hints->owners, in_owners)
+        if (owner->dropped != 0)
             return true;
     return false;
 }

@@ -159,12 +159,9 @@ const struct place_record *place_spare(const struct place *place, const struct p
     if (place->count < place->config.peers_max || place_find(place, id_prefix(&record->id)))
         return NULL;
     ensure(place->records);
-    for (uint32_t i = 0; i < place->count; i++) {
-        const struct place_record *other = &place->records[i];
-
+    array_each (const struct place_record, other, place->records, place->count)
         if (other->state == PLACE_OUT && (!oldest || place_is_newer(oldest, other)))
             oldest = other;
-    }
     return oldest && record->state == PLACE_OUT && place_is_newer(oldest, record) ? NULL : oldest;
 }
 
@@ -221,8 +218,7 @@ static const struct place_record *place_first(const struct place *place, unsigne
     const struct place_record *first = NULL;
     struct place_cell next;
 
-    for (uint32_t i = 0; i < place->count; i++) {
-        const struct place_record *record = &place->records[i];
+    array_each (const struct place_record, record, place->records, place->count) {
         bool counts = is_begun ? record->is_begun || record->state == PLACE_GONE
                                : place_may_begin(record->state);
 
@@ -366,8 +362,7 @@ static struct place_table *place_table_of(struct place *place, unsigned class,
         input.replicas = place->resizing.replicas;
     memcpy(input.seed, place->config.seed, sizeof input.seed);
     place_cell_range(place, class, part->depth, part->half, &input);
-    for (uint32_t i = 0; i < place->count; i++) {
-        const struct place_record *record = &place->records[i];
+    array_each (const struct place_record, record, place->records, place->count) {
         uint64_t id8 = id_prefix(&record->id), current = part->current[place_half(place, id8)];
 
         if (record->state == PLACE_WEIGHING && part->set == PLACE_TARGET && id8 == current) {

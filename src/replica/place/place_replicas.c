@@ -52,12 +52,9 @@ uint8_t place_replicas_planned(const struct place *place, unsigned class)
 {
     const struct place_record *last = NULL;
 
-    for (uint32_t i = 0; i < place->count; i++) {
-        const struct place_record *record = &place->records[i];
-
+    array_each (const struct place_record, record, place->records, place->count)
         if (record->resize.replicas > 0 && record->resize.class == class &&
             (!last || record->stamp > last->stamp))
             last = record;
-    }
     return last ? last->resize.replicas : place_replicas(place, class);
 }

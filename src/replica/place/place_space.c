@@ -329,8 +329,7 @@ uint8_t place_spaces_classes(const struct place_spaces *spaces, const struct pla
     uint8_t used = 1;
 
     *version = 0;
-    for (uint32_t i = 0; i < spaces->count; i++) {
-        const struct space_record *record = &spaces->records[i];
+    array_each (const struct space_record, record, spaces->records, spaces->count) {
         uint8_t form[1 + 8 + NS_SIZE_MAX];
         struct writer out = writer_over(form, sizeof(form));
 

@@ -76,13 +76,9 @@ static void place_table_delete(struct place_table *table)
 
 void place_cache_delete(struct place_cache *cache)
 {
-    struct list *link;
-
     if (!cache)
         return;
-    while ((link = list_pop_front(&cache->tables))) {
-        struct place_table *table = list_entry(link, struct place_table, in_tables);
-
+    list_drain (struct place_table, table, &cache->tables, in_tables) {
         ensure(table->references == 0);
         place_table_delete(table);
     }
@@ -207,9 +203,7 @@ static bool place_table_is_near(const struct place_table *a, const struct place_
 /* Begins with the rows of a table that differs by one peer, if there is one. */
 static void place_table_begin(const struct place_cache *cache, struct place_table *table)
 {
-    list_for_each (&cache->tables, link) {
-        const struct place_table *near = list_entry(link, struct place_table, in_tables);
-
+    list_each (const struct place_table, near, &cache->tables, in_tables) {
         if (!place_table_is_near(table, near, &table->odd))
             continue;
         table->is_more = table->count > near->count;
@@ -252,12 +246,9 @@ static struct place_table *place_table_new(const struct place_cache *cache,
 
 static struct place_table *place_cache_find(struct place_cache *cache, const struct hash16 *name)
 {
-    list_for_each (&cache->tables, link) {
-        struct place_table *table = list_entry(link, struct place_table, in_tables);
-
+    list_each (struct place_table, table, &cache->tables, in_tables)
         if (memcmp(table->name.bytes, name->bytes, sizeof name->bytes) == 0)
             return table;
-    }
     return NULL;
 }
 
@@ -284,9 +275,7 @@ struct place_table *place_cache_take(struct place_cache *cache, const struct pla
 /* The table that has been unused for the longest time makes room. */
 static void place_cache_trim(struct place_cache *cache)
 {
-    list_for_each_safe (&cache->tables, link) {
-        struct place_table *table = list_entry(link, struct place_table, in_tables);
-
+    list_each_safe (struct place_table, table, &cache->tables, in_tables) {
         if (cache->unused <= cache->tables_max)
             return;
         if (table->references > 0)

@@ -51,9 +51,7 @@ struct quorum *quorum_new(const struct quorum_config *config)
 
 static void quorum_drop(struct quorum *quorum, struct list *ops)
 {
-    list_for_each_safe (ops, link) {
-        struct quorum_op *op = list_entry(link, struct quorum_op, in_active);
-
+    list_each_safe (struct quorum_op, op, ops, in_active) {
         quorum_op_unlink(quorum, op);
         quorum_op_free(quorum, op);
     }
@@ -85,8 +83,8 @@ static struct list *quorum_bucket(const struct quorum *quorum, uint64_t id)
 /* Tells whether an operation goes by this id: in flight, or waiting for stragglers. */
 static bool quorum_has(const struct quorum *quorum, uint64_t id)
 {
-    list_for_each (quorum_bucket(quorum, id), link)
-        if (list_entry(link, struct quorum_op, in_bucket)->id == id)
+    list_each (struct quorum_op, op, quorum_bucket(quorum, id), in_bucket)
+        if (op->id == id)
             return true;
     return false;
 }
@@ -147,12 +145,9 @@ void quorum_op_free(struct quorum *quorum, struct quorum_op *op)
 
 struct quorum_op *quorum_op_find(const struct quorum *quorum, enum quorum_kind kind, uint64_t id)
 {
-    list_for_each (quorum_bucket(quorum, id), link) {
-        struct quorum_op *op = list_entry(link, struct quorum_op, in_bucket);
-
+    list_each (struct quorum_op, op, quorum_bucket(quorum, id), in_bucket)
         if (op->id == id && op->kind == kind)
             return op;
-    }
     return NULL;
 }
 
@@ -226,9 +221,7 @@ bool quorum_request_is_possible(const struct quorum_request *request, bool is_lo
 {
     uint8_t base = 0, target = 0;
 
-    for (unsigned i = 0; i < request->owner_count; i++) {
-        const struct quorum_owner *owner = &request->owners[i];
-
+    array_each (const struct quorum_owner, owner, request->owners, request->owner_count) {
         if (owner->is_self ? !is_local : !owner->is_reachable)
             continue;
         base = (uint8_t)(base + owner->is_base);
@@ -283,8 +276,7 @@ uint8_t quorum_op_reach(const struct quorum_op *op, bool is_target, unsigned sta
 {
     uint8_t count = 0;
 
-    for (unsigned i = 0; i < op->part_count; i++) {
-        const struct quorum_part *part = &op->parts[i];
+    array_each (const struct quorum_part, part, op->parts, op->part_count) {
         bool is_member = is_target ? part->owner.is_target : part->owner.is_base;
 
         if (is_member && (states >> part->state & 1) != 0 &&
@@ -326,8 +318,7 @@ static uint8_t quorum_roles(const struct quorum_op *op, bool is_success,
 {
     uint8_t count = 0;
 
-    for (unsigned i = 0; i < op->part_count; i++) {
-        const struct quorum_part *part = &op->parts[i];
+    array_each (const struct quorum_part, part, op->parts, op->part_count) {
         struct quorum_role role = {
             .id8 = part->owner.id8, .status = part->status, .is_fallback = part->owner.is_fallback};
 
@@ -399,11 +390,9 @@ void quorum_op_tell(struct quorum *quorum, const struct quorum_op *op, enum stat
 
 void quorum_peer_lost(struct quorum *quorum, instant now, uint64_t id8)
 {
-    list_for_each_safe (&quorum->lingering, link)
-        quorum_put_lost(quorum, now, list_entry(link, struct quorum_op, in_active), id8);
-    list_for_each_safe (&quorum->active, link) {
-        struct quorum_op *op = list_entry(link, struct quorum_op, in_active);
-
+    list_each_safe (struct quorum_op, op, &quorum->lingering, in_active)
+        quorum_put_lost(quorum, now, op, id8);
+    list_each_safe (struct quorum_op, op, &quorum->active, in_active) {
         switch (op->kind) {
         case QUORUM_PUT:
             quorum_put_lost(quorum, now, op, id8);

@@ -57,8 +57,7 @@ void quorum_ask(struct quorum *quorum, instant now, struct quorum_op *op)
     enum quorum_why why = ask_is_retry(op) ? QUORUM_RETRY : QUORUM_FIRST;
     bool is_asked = false;
 
-    for (unsigned i = 0; i < op->part_count; i++) {
-        struct quorum_part *part = &op->parts[i];
+    array_each (struct quorum_part, part, op->parts, op->part_count) {
         bool base = quorum_op_reach(op, false, counted) < op->base_required;
         bool target = quorum_op_reach(op, true, counted) < op->target_required;
 

@@ -51,8 +51,7 @@ bool quorum_doubt_was_asked(struct quorum_listing *listing, struct quorum_asked 
     }
     if (!slice_equal(asked->key, key))
         return false;
-    for (unsigned i = 0; i < listing->peer_count; i++) {
-        struct quorum_page *page = &listing->pages[i];
+    array_each (struct quorum_page, page, listing->pages, listing->peer_count) {
         struct reader in = reader_over(blob_slice(page->epochs));
 
         (void)read_slice(&in, (asked->count - 1) * LIST_EPOCH_SIZE);

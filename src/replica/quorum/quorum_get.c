@@ -81,9 +81,7 @@ static void get_repair(struct quorum *quorum, const struct quorum_op *op)
     output.ns = slice_of(op->ns, op->ns_size);
     output.key = slice_of(op->key, op->key_size);
     output.object = blob_slice(op->merged);
-    for (unsigned i = 0; i < op->part_count; i++) {
-        const struct quorum_part *part = &op->parts[i];
-
+    array_each (const struct quorum_part, part, op->parts, op->part_count) {
         if (part->owner.is_self) {
             if (digest_equal(&op->local_digest, &op->merged_digest))
                 continue;
@@ -114,9 +112,7 @@ bool quorum_get_is_settled(const struct quorum_op *op)
 {
     uint8_t base = 0, target = 0;
 
-    for (unsigned i = 0; i < op->part_count; i++) {
-        const struct quorum_part *part = &op->parts[i];
-
+    array_each (const struct quorum_part, part, op->parts, op->part_count) {
         if (part->state != PART_ANSWERED || !digest_equal(&part->digest, &op->merged_digest))
             continue;
         base = (uint8_t)(base + part->owner.is_base);
@@ -152,9 +148,7 @@ static void get_search(struct quorum *quorum, instant now, struct quorum_op *op)
  * be a deleted one, while outdated owners would store it as a new version that outlives a purge. */
 static void get_discount_blank(struct quorum *quorum, struct quorum_op *op)
 {
-    for (unsigned i = 0; i < op->part_count; i++) {
-        struct quorum_part *part = &op->parts[i];
-
+    array_each (struct quorum_part, part, op->parts, op->part_count) {
         if (part->state != PART_ANSWERED || !part->is_blank || part->gc == op->gc)
             continue;
         if (crdt_object_decode(blob_slice(op->merged), &quorum->a) != STATUS_OK)
@@ -218,9 +212,7 @@ static enum status get_local(struct quorum *quorum, struct quorum_op *op,
     }
     op->local_digest = op->merged_digest = crdt_object_digest(&quorum->a);
     get_cover(op, &quorum->a);
-    for (unsigned i = 0; i < op->part_count; i++) {
-        struct quorum_part *part = &op->parts[i];
-
+    array_each (struct quorum_part, part, op->parts, op->part_count) {
         if (!part->owner.is_self)
             continue;
         part->digest = op->local_digest;

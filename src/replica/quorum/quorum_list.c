@@ -221,9 +221,7 @@ static bool list_is_unsettled(struct quorum *quorum, const struct quorum_listing
     unsigned copies = 0, same = 0;
     bool is_live = false, is_locked = false;
 
-    for (unsigned i = 0; i < listing->peer_count; i++) {
-        const struct quorum_page *page = &listing->pages[i];
-
+    array_each (const struct quorum_page, page, listing->pages, listing->peer_count) {
         if (!page->has_row || !slice_equal(page->key, key))
             continue;
         if (!slice_equal(page->object, decoded) &&
@@ -252,9 +250,7 @@ static bool list_needs_past(struct quorum *quorum, const struct quorum_listing *
     bool is_strong = false, is_apart = false;
     unsigned copies = 0;
 
-    for (unsigned i = 0; i < listing->peer_count; i++) {
-        const struct quorum_page *page = &listing->pages[i];
-
+    array_each (const struct quorum_page, page, listing->pages, listing->peer_count) {
         if (!page->has_row || !slice_equal(page->key, key))
             continue;
         if (crdt_object_decode_head(page->object, &quorum->b) != STATUS_OK)
@@ -346,7 +342,7 @@ static void list_uncheck(struct quorum_listing *listing)
 
 /* --- ending */
 
-static uint16_t list_count(const struct quorum_listing *listing, enum quorum_state state)
+static uint16_t list_count_parts(const struct quorum_listing *listing, enum quorum_state state)
 {
     uint16_t count = 0;
 
@@ -382,7 +378,7 @@ static void list_finish(struct quorum *quorum, struct quorum_op *op, struct quor
     output->kind = QUORUM_DONE;
     output->id = op->id;
     output->ns = slice_of(op->ns, op->ns_size);
-    output->acks = (uint8_t)list_count(listing, PART_ANSWERED);
+    output->acks = (uint8_t)list_count_parts(listing, PART_ANSWERED);
     output->required = (uint8_t)(listing->peer_count - listing->may_miss);
     output->total = (uint8_t)listing->peer_count;
     if (output->status != STATUS_OK)
@@ -480,7 +476,7 @@ static bool list_is_complete(struct quorum *quorum, instant now, struct quorum_o
     struct quorum_listing *listing = op->listing;
     uint64_t grace = now - listing->began > LIST_GRACE_MIN ? now - listing->began : LIST_GRACE_MIN;
 
-    if (list_count(listing, PART_ANSWERED) + listing->may_miss >= listing->peer_count)
+    if (list_count_parts(listing, PART_ANSWERED) + listing->may_miss >= listing->peer_count)
         return true;
     if (!list_suffices(quorum, op, 1u << PART_ANSWERED))
         return false;
@@ -488,7 +484,7 @@ static bool list_is_complete(struct quorum *quorum, instant now, struct quorum_o
         op->hedge = listing->grace_end = now + instant_min(grace, (op->deadline - now) / 4);
         quorum_timer_set(quorum, op);
     }
-    return now >= listing->grace_end || list_count(listing, PART_ASKED) == 0;
+    return now >= listing->grace_end || list_count_parts(listing, PART_ASKED) == 0;
 }
 
 static void list_page_end(struct quorum *quorum, instant now, struct quorum_op *op,

@@ -144,9 +144,7 @@ enum status quorum_pages_merge(struct quorum *quorum, struct quorum_page *pages,
     enum status result = STATUS_OK;
 
     crdt_object_clear(&quorum->a);
-    for (unsigned i = 0; i < count; i++) {
-        struct quorum_page *page = &pages[i];
-
+    array_each (struct quorum_page, page, pages, count) {
         if (!page->has_row || !slice_equal(page->key, key))
             continue;
         if (merged.size == 0 || !slice_equal(page->object, merged)) {

@@ -119,9 +119,7 @@ static void put_spread(struct quorum *quorum, const struct quorum_op *op)
     struct quorum_output output = {.kind = QUORUM_SPREAD, .id = op->id, .told = op->told};
     bool is_here = false;
 
-    for (unsigned i = 0; i < op->part_count; i++) {
-        const struct quorum_part *part = &op->parts[i];
-
+    array_each (const struct quorum_part, part, op->parts, op->part_count) {
         output.total++;
         output.acks = (uint8_t)(output.acks + (part->state == PART_ANSWERED));
         if (part->owner.is_self)

@@ -393,12 +393,9 @@ void sync_receive(struct sync *sync, instant now, uint64_t peer, uint64_t layout
 static struct sync_leaf *sync_leaf_of(struct sync *sync, uint32_t token)
 {
     for (uint32_t i = 0; i < sync->config.serves_max; i++) {
-        for (unsigned k = 0; k < SYNC_PULLS; k++) {
-            struct sync_leaf *leaf = &sync->serves[i].leaves[k];
-
+        array_each (struct sync_leaf, leaf, sync->serves[i].leaves, SYNC_PULLS)
             if (leaf->state == LEAF_LISTING && leaf->token == token)
                 return leaf;
-        }
     }
     return NULL;
 }
@@ -406,9 +403,7 @@ static struct sync_leaf *sync_leaf_of(struct sync *sync, uint32_t token)
 static struct sync_pull *sync_pull_of(struct sync *sync, uint32_t token, struct sync_round **round)
 {
     for (unsigned i = 0; i < SYNC_ROUNDS_MAX; i++) {
-        for (unsigned k = 0; k < SYNC_PULLS; k++) {
-            struct sync_pull *pull = &sync->rounds[i].pulls[k];
-
+        array_each (struct sync_pull, pull, sync->rounds[i].pulls, SYNC_PULLS) {
             if (sync->rounds[i].state != ROUND_PULLING || pull->token != token ||
                 (pull->state != PULL_OWN && pull->state != PULL_MERGE))
                 continue;
@@ -465,9 +460,7 @@ void sync_relayout(struct sync *sync, uint64_t layout)
 void sync_rows_gone(struct sync *sync, uint32_t partition)
 {
     ensure(partition < sync->config.partitions);
-    for (unsigned i = 0; i < SYNC_ROUNDS_MAX; i++) {
-        struct sync_round *round = &sync->rounds[i];
-
+    array_each (struct sync_round, round, sync->rounds, SYNC_ROUNDS_MAX) {
         sync_bit_set(round->gone, partition);
         if (sync_bit(round->done, partition))
             round->pulled--;

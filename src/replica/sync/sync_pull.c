@@ -130,13 +130,10 @@ bool sync_pull_listed(struct sync *sync, struct sync_round *round, struct sync_p
 
 static struct sync_pull *pull_find(struct sync_round *round, const struct message_ae_leaf *leaf)
 {
-    for (unsigned i = 0; i < SYNC_PULLS; i++) {
-        struct sync_pull *pull = &round->pulls[i];
-
+    array_each (struct sync_pull, pull, round->pulls, SYNC_PULLS)
         if ((pull->state == PULL_MASK || pull->state == PULL_PAGE) &&
             pull->question == leaf->question && pull->partition == leaf->partition)
             return pull;
-    }
     return NULL;
 }
 

@@ -187,9 +187,7 @@ static bool round_pull_step(struct sync *sync, struct sync_round *round)
 {
     bool is_busy = false;
 
-    for (unsigned i = 0; i < SYNC_PULLS; i++) {
-        struct sync_pull *pull = &round->pulls[i];
-
+    array_each (struct sync_pull, pull, round->pulls, SYNC_PULLS) {
         if (round_assign(sync, round, pull) || sync_pull_step(sync, round, pull))
             return true;
         is_busy |= pull->state != PULL_FREE;

@@ -6,12 +6,9 @@
 
 static struct sync_serve *serve_find(struct sync *sync, uint64_t peer, uint32_t number)
 {
-    for (uint32_t i = 0; i < sync->config.serves_max; i++) {
-        struct sync_serve *serve = &sync->serves[i];
-
+    array_each (struct sync_serve, serve, sync->serves, sync->config.serves_max)
         if (serve->is_active && serve->peer == peer && serve->number == number)
             return serve;
-    }
     return NULL;
 }
 
@@ -30,9 +27,7 @@ static struct sync_serve *serve_new(struct sync *sync, uint64_t peer)
 {
     struct sync_serve *unused = NULL;
 
-    for (uint32_t i = 0; i < sync->config.serves_max; i++) {
-        struct sync_serve *serve = &sync->serves[i];
-
+    array_each (struct sync_serve, serve, sync->serves, sync->config.serves_max) {
         if (serve->is_active && serve->peer == peer) {
             sync_serve_end(serve);
             return serve;

@@ -39,12 +39,9 @@ static bool want_has_room(const struct sync_round *round)
 /* The pull that awaits the answer to a question for rows. */
 static struct sync_pull *want_find(struct sync_round *round, uint32_t question)
 {
-    for (unsigned i = 0; i < SYNC_PULLS; i++) {
-        struct sync_pull *pull = &round->pulls[i];
-
+    array_each (struct sync_pull, pull, round->pulls, SYNC_PULLS)
         if (pull->reserved != 0 && pull->question == question)
             return pull;
-    }
     return NULL;
 }
 

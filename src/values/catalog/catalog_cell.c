@@ -396,13 +396,10 @@ static void copies_drop(struct catalog *catalog, struct catalog_span span,
             (!set || set_find(set, entry_hash(catalog, entry))))
             catalog_entry_remove(catalog, entry);
     }
-    for (uint32_t i = 0; i < catalog->peer_count; i++) {
-        const struct catalog_peer *peer = &catalog->peers[i];
-
+    array_each (const struct catalog_peer, peer, catalog->peers, catalog->peer_count)
         if (!peer->is_remote || !span_has(span, peer->id8) ||
             (set && !set_find(set, peer_hash(peer))))
             catalog->peers[kept++] = *peer;
-    }
     catalog->changed += kept != catalog->peer_count;
     catalog->peer_count = kept;
 }

@@ -44,14 +44,11 @@ const struct catalog_peer *catalog_peer_named(const struct catalog *catalog, str
 {
     const struct catalog_peer *named = NULL;
 
-    for (uint32_t i = 0; i < catalog_peer_count(catalog); i++) {
-        const struct catalog_peer *peer = catalog_peer_at(catalog, i);
-
+    catalog_peer_each (peer, catalog)
         if (peer->name.size == name.size && (!named || (peer->is_alive && !named->is_alive)) &&
             service_name_compare(slice_of(peer->name.text, peer->name.size), name) == 0 &&
             !catalog_peer_is_gone(catalog, peer))
             named = peer;
-    }
     return named;
 }
 

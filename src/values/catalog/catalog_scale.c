@@ -70,12 +70,9 @@ static enum scale_side side_of(const struct scale_look *look, const struct servi
 /* Whether this is the lowest of the peers that live and can call. */
 static bool look_calls(const struct scale_look *look)
 {
-    for (uint32_t i = 0; i < catalog_peer_count(look->catalog); i++) {
-        const struct catalog_peer *peer = catalog_peer_at(look->catalog, i);
-
+    catalog_peer_each (peer, look->catalog)
         if (peer->is_alive && peer->is_scaler)
             return peer->id8 == look->self;
-    }
     return false;
 }
 
@@ -119,12 +116,9 @@ void scales_look(struct scales *scales, const struct scale_look *look, scale_cal
 
 void scales_failed(struct scales *scales, uint64_t number, instant again)
 {
-    list_for_each (&scales->rows, link) {
-        struct scale_row *row = list_entry(link, struct scale_row, in_rows);
-
+    list_each (struct scale_row, row, &scales->rows, in_rows)
         if (row->number == number && row->rest > again)
             row->rest = again;
-    }
 }
 
 void scales_open(struct scales *scales)
@@ -134,6 +128,6 @@ void scales_open(struct scales *scales)
 
 void scales_close(struct scales *scales)
 {
-    list_for_each_safe (&scales->rows, link)
-        row_drop(list_entry(link, struct scale_row, in_rows));
+    list_each_safe (struct scale_row, row, &scales->rows, in_rows)
+        row_drop(row);
 }

@@ -33,12 +33,9 @@ void crdt_context_of_all(const struct crdt_object *object, struct crdt_context *
 {
     context->vector_count = context->dot_count = 0;
     for (unsigned pass = 0; pass < 2; pass++)
-        for (unsigned i = 0; i < object->entry_count; i++) {
-            const struct crdt_entry *entry = &object->entries[i];
-
+        array_each (const struct crdt_entry, entry, object->entries, object->entry_count)
             if ((entry->value_count > 0) == (pass == 0))
                 context_vector_add(context, entry->actor, entry->seen);
-        }
 }
 
 /* Covers what is discarded, except for the originals of copies other than `shown`. */
@@ -49,8 +46,7 @@ static void context_of_past(const struct crdt_object *object, struct dot shown,
     for (unsigned i = 0; i < object->entry_count; i++) {
         uint64_t past = crdt_entry_past(object, &object->entries[i]);
 
-        for (unsigned k = 0; k < object->value_count; k++) {
-            const struct crdt_value *value = &object->values[k];
+        array_each (const struct crdt_value, value, object->values, object->value_count) {
             struct dot original = crdt_copy_original(value);
 
             if (original.actor == object->entries[i].actor && original.stamp <= past &&

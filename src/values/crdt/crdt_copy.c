@@ -115,12 +115,9 @@ bool crdt_copy_is_replaced(const struct crdt_value *copy, const struct crdt_obje
         copy_is_in(side, copy))
         return false;
     version = crdt_copy_find(side, original);
-    for (unsigned i = 0; i < side->value_count; i++) {
-        const struct crdt_value *value = &side->values[i];
-
+    array_each (const struct crdt_value, value, side->values, side->value_count)
         if ((!version || value == version) && crdt_value_is_older(copy, value) &&
             copy_is_in(merged, value))
             return true;
-    }
     return false;
 }

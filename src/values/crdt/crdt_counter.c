@@ -209,8 +209,7 @@ bool crdt_counter_removal(const struct crdt_object *object, const struct crdt_co
     struct removal_walk walk = {.object = object, .wall_ms = wall_ms};
     bool has_totals = false, keeps_totals = false, misses_removal = false;
 
-    for (unsigned i = 0; i < object->value_count; i++) {
-        const struct crdt_value *value = &object->values[i];
+    array_each (const struct crdt_value, value, object->values, object->value_count) {
         bool is_covered = crdt_context_covers(context, value);
 
         has_totals |= value->kind == CRDT_COUNTER;
@@ -219,8 +218,7 @@ bool crdt_counter_removal(const struct crdt_object *object, const struct crdt_co
     }
     walk.has_pending = !keeps_totals;
     /* An actor that was pruned from the version vector has no total that could still arrive. */
-    for (unsigned i = 0; i < object->entry_count; i++) {
-        const struct crdt_entry *entry = &object->entries[i];
+    array_each (const struct crdt_entry, entry, object->entries, object->entry_count) {
         struct counter_total total = removal_newest(walk, entry->actor);
 
         for (unsigned k = 0; k < entry->value_count; k++) {
@@ -244,8 +242,7 @@ bool crdt_counter_removal(const struct crdt_object *object, const struct crdt_co
 
 void crdt_counter_pending(const struct crdt_object *object, struct writer *body)
 {
-    for (unsigned i = 0; i < object->value_count; i++) {
-        const struct crdt_value *value = &object->values[i];
+    array_each (const struct crdt_value, value, object->values, object->value_count) {
         struct counter_total total;
 
         if (value->kind != CRDT_COUNTER || value->actor == CRDT_SHOWN_ACTOR)
@@ -259,13 +256,10 @@ void crdt_counter_pending(const struct crdt_object *object, struct writer *body)
 
 bool crdt_counter_has_expired(const struct crdt_object *object, uint64_t wall_ms)
 {
-    for (unsigned i = 0; i < object->value_count; i++) {
-        const struct crdt_value *value = &object->values[i];
-
+    array_each (const struct crdt_value, value, object->values, object->value_count)
         if (value->kind == CRDT_COUNTER ? !crdt_value_is_live(object, value, wall_ms)
                                         : crdt_removal_is_due(object, value, wall_ms))
             return true;
-    }
     return false;
 }
 

@@ -200,9 +200,7 @@ static void dvv_index(struct crdt_object *object)
 {
     uint16_t at = 0;
 
-    for (unsigned i = 0; i < object->entry_count; i++) {
-        struct crdt_entry *entry = &object->entries[i];
-
+    array_each (struct crdt_entry, entry, object->entries, object->entry_count) {
         entry->value_first = at;
         while (at < object->value_count && object->values[at].actor == entry->actor)
             at++;
@@ -420,8 +418,7 @@ static void dvv_keep_removals(struct crdt_object *after, const struct crdt_objec
     CRDT_SCRATCH struct crdt_value kept[OBJECT_VALUES_MAX];
     uint16_t count = 0, at = 0;
 
-    for (unsigned i = 0; i < before->value_count; i++) {
-        const struct crdt_value *value = &before->values[i];
+    array_each (const struct crdt_value, value, before->values, before->value_count) {
         bool stays = at < after->value_count && after->values[at].actor == value->actor &&
                      after->values[at].stamp == value->stamp;
 

@@ -9,13 +9,10 @@
 
 bool crdt_object_is_plain(const struct crdt_object *object)
 {
-    for (unsigned i = 0; i < object->value_count; i++) {
-        const struct crdt_value *value = &object->values[i];
-
+    array_each (const struct crdt_value, value, object->values, object->value_count)
         if (value->kind != CRDT_VALUE &&
             (value->kind != CRDT_TOMBSTONE || crdt_value_is_removal(value)))
             return false;
-    }
     return true;
 }
 

@@ -38,13 +38,10 @@ static const struct crdt_value *expire_next(const struct crdt_object *object,
 {
     const struct crdt_value *next = NULL;
 
-    for (unsigned i = 0; i < object->value_count; i++) {
-        const struct crdt_value *value = &object->values[i];
-
+    array_each (const struct crdt_value, value, object->values, object->value_count)
         if (value->kind == CRDT_END && (!last || expire_is_before(last, value)) &&
             (!next || expire_is_before(value, next)))
             next = value;
-    }
     return next;
 }
 
@@ -111,8 +108,7 @@ uint64_t crdt_object_gone(const struct crdt_object *object)
 
     if (crdt_order_is_locked(object)) /* it may have a value by now: listings have to meet it */
         return UINT64_MAX;
-    for (unsigned i = 0; i < object->value_count; i++) {
-        const struct crdt_value *value = &object->values[i];
+    array_each (const struct crdt_value, value, object->values, object->value_count) {
         uint64_t expires = expire_is_value(value) ? crdt_value_expires(object, value) : gone;
 
         if (expires == 0)
@@ -134,9 +130,7 @@ uint16_t crdt_object_pass(struct crdt_object *object, uint64_t wall_ms)
 {
     uint16_t count = 0;
 
-    for (unsigned i = 0; i < object->value_count; i++) {
-        struct crdt_value *value = &object->values[i];
-
+    array_each (struct crdt_value, value, object->values, object->value_count) {
         if (crdt_removal_is_due(object, value, wall_ms))
             value->changed = value->stamp;
         if (!expire_is_value(value))
@@ -174,8 +168,7 @@ uint64_t crdt_object_next_expiry(const struct crdt_object *object, uint64_t afte
 {
     uint64_t next = UINT64_MAX;
 
-    for (unsigned i = 0; i < object->value_count; i++) {
-        const struct crdt_value *value = &object->values[i];
+    array_each (const struct crdt_value, value, object->values, object->value_count) {
         uint64_t expires = expire_is_value(value) ? crdt_value_expires(object, value) : 0;
 
         if (expires > after_ms && expires < next)

@@ -167,9 +167,7 @@ size_t crdt_object_size(const struct crdt_object *object)
         return 0;
     if (object_is_one(object))
         return one_size(object, one_shape(object));
-    for (unsigned i = 0; i < object->entry_count; i++) {
-        const struct crdt_entry *entry = &object->entries[i];
-
+    array_each (const struct crdt_entry, entry, object->entries, object->entry_count) {
         size += entry->seen > entry_last(object, entry) ? 18 : 10;
         size += entry->gone_count > 0 ? 2 + 8 * (size_t)entry->gone_count : 0u;
     }

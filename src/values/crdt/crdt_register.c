@@ -169,9 +169,7 @@ struct hash16 crdt_object_digest(const struct crdt_object *object)
 
     if (object->entry_count == 0)
         return (struct hash16){{0}};
-    for (unsigned i = 0; i < object->entry_count; i++) {
-        const struct crdt_entry *entry = &object->entries[i];
-
+    array_each (const struct crdt_entry, entry, object->entries, object->entry_count) {
         if (entry->actor == CRDT_PROMISE_ACTOR)
             continue; /* owners give it at different times, and hold the same all the while */
         write_u64(&out, entry->actor);

@@ -200,12 +200,9 @@ static unsigned session_remove(struct crdt_session *session, uint64_t row,
 {
     uint8_t kept = 0, count = session->count;
 
-    for (unsigned i = 0; i < count; i++) {
-        const struct crdt_session_entry *entry = &session->entries[i];
-
+    array_each (const struct crdt_session_entry, entry, session->entries, count)
         if (entry->row != row || (covered && !crdt_object_covers(covered, &entry->dot, 1)))
             session->entries[kept++] = *entry;
-    }
     session->count = kept;
     return count - kept;
 }
@@ -264,13 +261,10 @@ static void session_clock(struct crdt_session *session, uint64_t stamp)
 /* Tells whether the session knows that a quorum holds this dot: it was told so before. */
 static bool session_is_settled(const struct crdt_session *session, uint64_t row, struct dot dot)
 {
-    for (unsigned i = 0; i < session->count; i++) {
-        const struct crdt_session_entry *entry = &session->entries[i];
-
+    array_each (const struct crdt_session_entry, entry, session->entries, session->count)
         if (entry->row == row && !entry->is_weak && entry->dot.actor == dot.actor &&
             entry->dot.stamp >= dot.stamp)
             return true;
-    }
     return false;
 }
 
@@ -280,8 +274,7 @@ bool crdt_session_shown(struct crdt_session *session, uint64_t row,
     struct crdt_session_entry entries[OBJECT_ENTRIES_MAX];
     unsigned count = 0;
 
-    for (unsigned i = 0; i < object->entry_count; i++) {
-        const struct crdt_entry *entry = &object->entries[i];
+    array_each (const struct crdt_entry, entry, object->entries, object->entry_count) {
         struct dot dot = {entry->actor, 0};
 
         if (entry->value_count == 0)

@@ -121,9 +121,7 @@ static unsigned type_observed(const struct crdt_object *object, const struct crd
     unsigned live = 0;
 
     observed->vector_count = observed->dot_count = 0;
-    for (unsigned i = 0; i < object->value_count; i++) {
-        const struct crdt_value *value = &object->values[i];
-
+    array_each (const struct crdt_value, value, object->values, object->value_count) {
         if (value->kind == CRDT_END || !crdt_context_covers(context, value))
             continue;
         type_take(observed, value);
@@ -137,12 +135,9 @@ static void type_own(const struct crdt_object *object, uint64_t actor,
                      struct crdt_context *observed)
 {
     observed->vector_count = observed->dot_count = 0;
-    for (unsigned i = 0; i < object->value_count; i++) {
-        const struct crdt_value *value = &object->values[i];
-
+    array_each (const struct crdt_value, value, object->values, object->value_count)
         if ((value->actor == actor && value->kind != CRDT_END) || value->kind == CRDT_TOMBSTONE)
             type_take(observed, value);
-    }
 }
 
 /* An end takes the place of others. */
@@ -162,9 +157,7 @@ static uint64_t type_expires(const struct crdt_object *object, enum crdt_kind ty
 
     if (end)
         return end->expires;
-    for (unsigned i = 0; i < object->value_count; i++) {
-        const struct crdt_value *value = &object->values[i];
-
+    array_each (const struct crdt_value, value, object->values, object->value_count) {
         if (value->kind == CRDT_TOMBSTONE || (type == CRDT_COUNTER && value->actor != actor))
             continue;
         if (value->expires == 0)

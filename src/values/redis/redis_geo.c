@@ -366,13 +366,10 @@ static void geo_keep_found(struct redis_call *call, const struct geo_search *sea
 {
     struct redis_aside *aside = redis_aside_new(call, REDIS_ZSET);
 
-    for (uint64_t i = 0; i < count; i++) {
-        const struct geo_found *found = &search->found[i];
-
+    array_each (const struct geo_found, found, search->found, count)
         (void)zset_put(&aside->parts, found->member,
                        search->has & GEO_KEPT_DISTANCE ? found->distance / search->metres
                                                        : found->score);
-    }
     redis_aside_tell(call, aside);
 }
 
@@ -389,9 +386,7 @@ static void geo_tell(struct redis_call *call, const struct geo_search *search)
         return;
     }
     reply_list(call, count);
-    for (uint64_t i = 0; i < count; i++) {
-        const struct geo_found *found = &search->found[i];
-
+    array_each (const struct geo_found, found, search->found, count) {
         if (items > 1)
             reply_list(call, items);
         reply_bulk(call, found->member);

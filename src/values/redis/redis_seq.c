@@ -159,8 +159,7 @@ bool redis_seq_open(struct redis_seq *seq, const struct redis_call *call, struct
 
 bool redis_seq_is_sound(const struct redis_seq *seq)
 {
-    for (uint32_t i = 0; i < seq->box_count; i++) {
-        const struct redis_box *box = &seq->boxes[i];
+    array_each (const struct redis_box, box, seq->boxes, seq->box_count) {
         const uint8_t *at = box->data, *end = box->data + box->size;
         struct slice key, item;
 

@@ -221,9 +221,7 @@ bool sql_source_put(struct buffer *out, const struct sql_source *source,
     write_u8(&writer, source->has_star);
     write_u16(&writer, (uint16_t)source->prefix.size);
     write_slice(&writer, source->prefix);
-    for (uint32_t i = 0; i < table->count; i++) {
-        const struct sql_column *column = &table->columns[i];
-
+    array_each (const struct sql_column, column, table->columns, table->count) {
         if (column->state == COLUMN_IGNORED)
             continue;
         write_u8(&writer, (uint8_t)((sql_is_declared(column) ? COLUMN_KNOWN : COLUMN_WATCHED) |

@@ -77,9 +77,7 @@ void sql_index_hashes(struct slice object, struct slice field, sql_index_visit *
     }
     if (crdt_order_is_closed(&row))
         crdt_order_open(&row, &order);
-    for (unsigned i = 0; i < row.value_count; i++) {
-        const struct crdt_value *value = &row.values[i];
-
+    array_each (const struct crdt_value, value, row.values, row.value_count) {
         if (sql_is_manifest(value)) {
             visit(context, SQL_INDEX_ANY);
         } else if (value->kind == CRDT_VALUE || value->kind == CRDT_REGISTER ||

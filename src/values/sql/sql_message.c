@@ -272,9 +272,7 @@ bool sql_check_types(struct sql_plan *plan, bool may_repeat, struct sql_error *e
 
     for (struct sql_input *input = plan->inputs; input < plan->inputs + plan->input_count;
          input++) {
-        for (uint32_t i = 0; i < input->table.count; i++) {
-            struct sql_column *column = &input->table.columns[i];
-
+        array_each (struct sql_column, column, input->table.columns, input->table.count) {
             if (!column_is_misread(plan, column))
                 continue;
             if (!may_repeat || sql_keeps_text(column) || (column->uses & MAY_NEED_NUMBER)) {
@@ -469,9 +467,7 @@ bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, 
     bool is_ok = buffer_append(out, "[", 1), is_mixed = engine->has_mixed_types,
          is_rounded = engine->has_rounded, is_explained = false;
 
-    for (uint32_t t = 0; t < plan->input_count; t++) {
-        const struct sql_input *input = &plan->inputs[t];
-
+    array_each (const struct sql_input, input, plan->inputs, plan->input_count) {
         is_ok = is_ok && warn_of_absence(out, plan, input);
         is_mixed |= input->counts[COUNT_MIXED] > 0;
         is_rounded |= input->counts[COUNT_ROUNDED] > 0;

@@ -202,8 +202,7 @@ void sql_plan_learn(struct sql_plan *plan, struct sql_input *input, struct slice
  * are not known well enough to report an error. */
 static bool plan_assume(struct sql_plan *plan, struct slice name, struct sql_input **wanted)
 {
-    for (uint32_t i = 0; i < plan->input_count; i++) {
-        struct sql_input *input = &plan->inputs[i];
+    array_each (struct sql_input, input, plan->inputs, plan->input_count) {
         struct sql_column *column = sql_column_find(&input->table, name);
         bool is_known;
 
@@ -377,8 +376,7 @@ static bool plan_copy_table(struct sql_input *input)
 {
     sql_table_close(&input->output);
     memcpy(input->output.name, input->table.name, sizeof(input->table.name));
-    for (uint32_t i = 0; i < input->table.count; i++) {
-        const struct sql_column *column = &input->table.columns[i];
+    array_each (const struct sql_column, column, input->table.columns, input->table.count) {
         struct sql_column *copy =
             sql_column_add(&input->output, slice_text(column->name), column->state);
 
@@ -436,9 +434,7 @@ static bool plan_look_up(struct sql_input *input)
 
 static void plan_forget_maps(struct sql_plan *plan)
 {
-    for (uint32_t i = 0; i < plan->input_count; i++) {
-        struct sql_input *input = &plan->inputs[i];
-
+    array_each (struct sql_input, input, plan->inputs, plan->input_count) {
         sqlite3_free(input->map);
         input->map = NULL;
         input->has_keys = false;
@@ -599,9 +595,7 @@ enum sql_plan_result sql_plan(struct sql_plan *plan, struct sql_engine *engine,
 void sql_plan_close(struct sql_plan *plan)
 {
     plan_forget_maps(plan);
-    for (uint32_t i = 0; i < plan->input_count; i++) {
-        struct sql_input *input = &plan->inputs[i];
-
+    array_each (struct sql_input, input, plan->inputs, plan->input_count) {
         sql_table_close(&input->table);
         sql_table_close(&input->output);
         buffer_close(&input->keys);

@@ -99,8 +99,7 @@ bool table_restore(const struct table *past, const struct table *present, struct
 
 void table_restamp(struct table *restored, const struct table *present, uint64_t revision)
 {
-    for (uint32_t i = 0; i < restored->entry_count; i++) {
-        struct table_entry *entry = &restored->entries[i];
+    array_each (struct table_entry, entry, restored->entries, restored->entry_count) {
         bool is_found;
         const struct table_entry *now =
             &present->entries[table_find(present, entry->name, &is_found)];
@@ -302,8 +301,7 @@ void table_write(struct table *table, struct writer *out)
     for (uint32_t i = 0; i < table->entry_count; i++)
         table_entry_write(&table->entries[i], out);
     write_u16(out, (uint16_t)table->event_count);
-    for (uint32_t i = 0; i < table->event_count; i++) {
-        const struct table_event *event = &table->events[i];
+    array_each (const struct table_event, event, table->events, table->event_count) {
         bool is_latest = event_latest(table, event);
 
         write_u8(out, event->is_delete ? EVENT_DELETE : is_latest ? EVENT_LATEST : EVENT_REPLACED);

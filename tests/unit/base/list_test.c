@@ -11,8 +11,8 @@ static int digits(struct list *head)
 {
     int result = 0;
 
-    list_for_each (head, link)
-        result = result * 10 + list_entry(link, struct item, in_items)->number;
+    list_each (struct item, item, head, in_items)
+        result = result * 10 + item->number;
     return result;
 }
 
@@ -47,10 +47,9 @@ TEST(test_safe_walk_may_remove)
         items[i].number = i + 1;
         list_push_back(&head, &items[i].in_items);
     }
-    list_for_each_safe (&head, link) {
-        if (list_entry(link, struct item, in_items)->number % 2)
-            list_remove(link);
-    }
+    list_each_safe (struct item, item, &head, in_items)
+        if (item->number % 2)
+            list_remove(&item->in_items);
     assert_int_equal(digits(&head), 24);
 }
 

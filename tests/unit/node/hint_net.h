@@ -12,8 +12,8 @@ NET_MAYBE void hint_no_rounds(struct net *net, unsigned index)
 {
     struct node *node = net->peers[index].node;
 
-    list_for_each (&node->peer_list, link)
-        list_entry(link, struct node_peer, in_peers)->sync_at = INSTANT_NEVER;
+    list_each (struct node_peer, peer, &node->peer_list, in_peers)
+        peer->sync_at = INSTANT_NEVER;
 }
 
 NET_MAYBE void hint_no_rounds_at_all(struct net *net)

@@ -30,9 +30,7 @@ static void edge_cluster_tags(struct edge_call *call)
 {
     struct slice *tags = &call->slot->prefix;
 
-    for (unsigned i = 0; i < call->param_count; i++) {
-        const struct edge_param *param = &call->params[i];
-
+    array_each (const struct edge_param, param, call->params, call->param_count) {
         if (!slice_has_prefix(param->name, slice_text("tag.")))
             continue;
 

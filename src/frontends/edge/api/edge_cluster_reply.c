@@ -317,16 +317,13 @@ void edge_overlay_reply(struct edge_answer *answer, const struct result *result)
     if (edge_answer_listed(answer, result, refusals))
         return;
     steps = json_array();
-    for (uint32_t i = 0; i < result->overlay.hop_count; i++) {
-        const struct result_hop *hop = &result->overlay.hops[i];
-
+    array_each (const struct result_hop, hop, result->overlay.hops, result->overlay.hop_count)
         edge_json_add(steps, EDGE_JSON({"id", edge_json_hex(hop->id.bytes, NODE_ID_SIZE)},
                                        {"address", edge_json_address(&hop->address)},
                                        {"prefix_bits", json_integer(hop->prefix)},
                                        {"rtt_ms", edge_rtt_json(hop->rtt_us)},
                                        {"contacts", json_integer(hop->contacts)},
                                        {"answered", json_boolean(hop->is_answered)}));
-    }
     edge_json_reply(answer, 200, result, EDGE_JSON({"steps", steps}));
 }
 

@@ -122,9 +122,7 @@ void edge_events_reply(struct edge_answer *answer, const struct result *result)
 
     if (result->is_more && !answer->slot->is_begun)
         edge_stream_begin(answer, result);
-    for (uint32_t i = 0; i < result->events.count; i++) {
-        const struct result_event *event = &result->events.items[i];
-
+    array_each (const struct result_event, event, result->events.items, result->events.count) {
         if (!event_is_wanted(answer, event))
             continue;
         if (result->is_more)

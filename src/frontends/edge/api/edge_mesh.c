@@ -68,14 +68,11 @@ static json_t *mesh_doubts(const struct result_mesh *mesh)
 {
     json_t *doubts = json_array();
 
-    for (uint32_t i = 0; i < mesh->doubt_count; i++) {
-        const struct mesh_doubt *doubt = &mesh->doubts[i];
-
+    array_each (const struct mesh_doubt, doubt, mesh->doubts, mesh->doubt_count)
         edge_json_add(doubts,
                       EDGE_JSON({"by", json_integer(doubt->by)}, {"of", json_integer(doubt->of)},
                                 {"state", json_string(edge_rank_name(doubt->rank))},
                                 {"accuser", mesh_place(doubt->accuser)}));
-    }
     return doubts;
 }
 
@@ -83,16 +80,13 @@ static json_t *mesh_flows(const struct result_mesh *mesh)
 {
     json_t *flows = json_array();
 
-    for (uint32_t i = 0; i < mesh->flow_count; i++) {
-        const struct mesh_flow *flow = &mesh->flows[i];
-
+    array_each (const struct mesh_flow, flow, mesh->flows, mesh->flow_count)
         edge_json_add(flows,
                       EDGE_JSON({"from", json_integer(flow->from)}, {"to", json_integer(flow->to)},
                                 {"reads", edge_json_thousandths(flow->reads)},
                                 {"writes", edge_json_thousandths(flow->writes)},
                                 {"moved", edge_json_number(flow->moved)},
                                 {"repairs", edge_json_thousandths(flow->mended)}));
-    }
     return flows;
 }
 
@@ -165,20 +159,14 @@ static json_t *mesh_history(const struct result_mesh *mesh)
 
     for (uint32_t i = 0; i < mesh->peer_count; i++)
         edge_json_add(peers, mesh_samples(mesh, &mesh->peers[i]));
-    for (uint32_t i = 0; i < mesh->move_count; i++) {
-        const struct mesh_flow *move = &mesh->moves[i];
-
+    array_each (const struct mesh_flow, move, mesh->moves, mesh->move_count)
         edge_json_add(moves,
                       json_pack("[I,i,i,I,I]", (json_int_t)move->sample, (int)move->from,
                                 (int)move->to, (json_int_t)move->moved, (json_int_t)move->mended));
-    }
-    for (uint32_t i = 0; i < mesh->view_count; i++) {
-        const struct mesh_doubt *view = &mesh->views[i];
-
+    array_each (const struct mesh_doubt, view, mesh->views, mesh->view_count)
         edge_json_add(views, json_pack("[I,i,i,s,o]", (json_int_t)view->sample, (int)view->by,
                                        (int)view->of, edge_rank_name(view->rank),
                                        mesh_place(view->accuser)));
-    }
     return EDGE_JSON({"from", edge_json_number(mesh->from)},
                      {"count", json_integer(mesh->sample_count)},
                      {"more", json_boolean(mesh->is_more)}, {"peers", peers}, {"flows", moves},

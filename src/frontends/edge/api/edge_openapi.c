@@ -197,13 +197,10 @@ static json_t *schema_all(void)
 static const struct openapi_row *openapi_param_row(const struct edge_route *route,
                                                    struct slice name, unsigned kind)
 {
-    for (size_t i = 0; i < COUNT_OF(OPENAPI_ROWS); i++) {
-        const struct openapi_row *row = &OPENAPI_ROWS[i];
-
+    array_each (const struct openapi_row, row, OPENAPI_ROWS, COUNT_OF(OPENAPI_ROWS))
         if (row->kind == kind && slice_equal(name, slice_text(row->name)) &&
             slice_has_prefix(slice_text(route->pattern), slice_text(row->path)))
             return row;
-    }
     return NULL;
 }
 
@@ -322,9 +319,7 @@ static json_t *openapi_responses(const char *id)
 {
     json_t *all = json_object();
 
-    for (size_t i = 0; i < COUNT_OF(OPENAPI_ROWS); i++) {
-        const struct openapi_row *row = &OPENAPI_ROWS[i];
-
+    array_each (const struct openapi_row, row, OPENAPI_ROWS, COUNT_OF(OPENAPI_ROWS)) {
         if (row->kind != OPENAPI_RESPONSE || strcmp(row->name, id) != 0)
             continue;
         if (row->description)

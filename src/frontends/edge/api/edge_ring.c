@@ -24,9 +24,7 @@ static json_t *ring_peers(const struct result_ring *ring)
 {
     json_t *peers = json_array();
 
-    for (uint32_t i = 0; i < ring->share_count; i++) {
-        const struct result_share *share = &ring->shares[i];
-
+    array_each (const struct result_share, share, ring->shares, ring->share_count)
         edge_json_add(peers,
                       EDGE_JSON({"peer", edge_json_label(&share->name)},
                                 {"id", edge_json_u64(share->id8)},
@@ -36,7 +34,6 @@ static json_t *ring_peers(const struct result_ring *ring)
                                 {"partitions", json_integer(share->partitions)},
                                 {"first", json_integer(share->first)},
                                 {"share", ring_share(share->partitions, ring->partitions)}));
-    }
     return peers;
 }
 
@@ -45,8 +42,7 @@ static json_t *ring_zones(const struct result_ring *ring)
 {
     json_t *zones = json_object();
 
-    for (uint32_t i = 0; i < ring->share_count; i++) {
-        const struct result_share *share = &ring->shares[i];
+    array_each (const struct result_share, share, ring->shares, ring->share_count) {
         char zone[NAME_SIZE_MAX + 1];
 
         snprintf(zone, sizeof zone, "%.*s", (int)share->zone.size, share->zone.text);
@@ -173,15 +169,12 @@ void edge_preview_reply(struct edge_answer *answer, const struct result *result)
     if (edge_answer_listed(answer, result, refusals))
         return;
     moves = json_array();
-    for (uint32_t i = 0; i < result->preview.flow_count; i++) {
-        const struct result_flow *flow = &result->preview.flows[i];
-
+    array_each (const struct result_flow, flow, result->preview.flows, result->preview.flow_count)
         edge_json_add(
             moves, EDGE_JSON({"from", flow->from.size ? edge_json_label(&flow->from) : json_null()},
                              {"to", edge_json_label(&flow->to)},
                              {"partitions", json_integer(flow->partitions)},
                              {"bytes", json_integer((json_int_t)flow->bytes)}));
-    }
     edge_json_reply(answer, 200, result,
                     EDGE_JSON({"ring_version", edge_json_u64(result->preview.layout)},
                               {"partitions", json_integer(result->preview.moved)},

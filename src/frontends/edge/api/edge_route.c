@@ -444,9 +444,7 @@ static const struct edge_route *edge_route_find(struct edge_call *call)
     const struct edge_routes *site = call->site ? call->site : &edge_api_routes;
     struct slice parts[2] = {SLICE_NONE, SLICE_NONE};
 
-    for (size_t i = 0; i < site->count; i++) {
-        const struct edge_route *route = &site->routes[i];
-
+    array_each (const struct edge_route, route, site->routes, site->count) {
         if (!edge_route_matches(route->pattern, call->head->path, parts))
             continue;
         if (!route->later && !call->site && call->slot->allow)

@@ -48,12 +48,9 @@ static uint64_t service_own_id(const struct edge *edge)
 
     if (edge->config.services_home.size == 0)
         return edge->config.id8;
-    for (uint32_t i = 0; i < catalog_peer_count(catalog); i++) {
-        const struct catalog_peer *peer = catalog_peer_at(catalog, i);
-
+    catalog_peer_each (peer, catalog)
         if (peer->is_alive && label_equal(&peer->name, &edge->config.services_home))
             return peer->id8;
-    }
     return 0;
 }
 

@@ -22,16 +22,13 @@ void edge_settings_reply(struct edge_answer *answer, const struct result *result
     const struct edge_config *config = &answer->edge->config;
     json_t *settings = json_object();
 
-    for (uint32_t i = 0; i < config->setting_count; i++) {
-        const struct edge_setting *setting = &config->settings[i];
-
+    array_each (const struct edge_setting, setting, config->settings, config->setting_count)
         edge_json_put(settings, setting->key,
                       EDGE_JSON({"value", settings_value(setting)},
                                 {"origin", setting->from ? edge_json_text(slice_text(setting->from))
                                                          : json_string("default")},
                                 {"needs_restart", json_boolean(setting->is_fixed)},
                                 {"has_effect", setting->is_inert ? json_false() : NULL}));
-    }
     edge_json_reply(answer, 200, result,
                     EDGE_JSON({"peer", edge_json_label(&config->name)}, {"settings", settings}));
 }

@@ -265,16 +265,13 @@ void edge_indexes_reply(struct edge_answer *answer, const struct result *result)
     if (edge_answer_listed(answer, result, refusals))
         return;
     list = json_array();
-    for (uint32_t i = 0; i < result->indexes.count; i++) {
-        const struct result_index *index = &result->indexes.items[i];
-
+    array_each (const struct result_index, index, result->indexes.items, result->indexes.count)
         edge_json_add(
             list,
             EDGE_JSON(
                 {"ns", edge_json_text(index->ns)}, {"field", edge_json_text(index->field)},
                 {"state", json_string(index->progress == SQL_SHARE_ALL ? "ready" : "building")},
                 {"progress", edge_json_thousandths(index->progress / 10)}));
-    }
     edge_json_reply(answer, answer->slot->is_echo ? 202 : 200, result,
                     json_pack("{so}", "indexes", list));
 }

@@ -305,11 +305,8 @@ void edge_s3_keys_reply(struct edge_answer *answer, const struct result *result)
 {
     json_t *keys = json_array();
 
-    for (uint32_t i = 0; i < result->list.item_count; i++) {
-        const struct result_item *item = &result->list.items[i];
-
+    array_each (const struct result_item, item, result->list.items, result->list.item_count)
         edge_json_add(keys, key_json(item->key, item->value.body, item->value.modified_ms));
-    }
     edge_json_reply(answer, 200, result,
                     json_pack("{s:o, s:b}", "keys", keys, "truncated", result->list.is_truncated));
 }

@@ -56,11 +56,6 @@ struct edge_audit {
     struct buffer body;          /* of flow.op */
 };
 
-static struct audit_entry *audit_entry_at(const struct list *link)
-{
-    return list_entry(link, struct audit_entry, in_entries);
-}
-
 static json_t *audit_json(const struct edge *edge, const struct audit_entry *entry)
 {
     static const char *const outcomes[] = {"ok", "failed", "unknown"};
@@ -205,13 +200,11 @@ static struct edge_audit *audit_open(struct edge *edge)
 /* Frees the stored entries of other hours. */
 static void audit_prune(struct edge_audit *audit)
 {
-    list_for_each_safe (&audit->entries, link) {
-        struct audit_entry *entry = audit_entry_at(link);
-
+    list_each_safe (struct audit_entry, entry, &audit->entries, in_entries) {
         if (entry->stored < entry->count ||
             entry->first_ms / HOUR_MS == audit->edge->wall_ms / HOUR_MS)
             continue;
-        list_remove(link);
+        list_remove(&entry->in_entries);
         free(entry);
         audit->count--;
     }
@@ -225,8 +218,7 @@ static void audit_widen(const struct edge_audit *audit, struct audit_entry *requ
     size_t common = strlen(request->target);
     uint32_t folders = 0;
 
-    list_for_each (&audit->entries, link) {
-        const struct audit_entry *entry = audit_entry_at(link);
+    list_each (const struct audit_entry, entry, &audit->entries, in_entries) {
         size_t size;
 
         if (!entry->is_folder || request->first_ms > entry->last_ms + REPEAT_MS ||
@@ -253,9 +245,7 @@ static struct audit_entry *audit_match(struct edge_audit *audit, struct audit_en
     bool is_various = strcmp(request->target, VARIOUS) == 0;
     uint32_t of_action = 0, of_client = 0;
 
-    list_for_each (&audit->entries, link) {
-        struct audit_entry *entry = audit_entry_at(link);
-
+    list_each (struct audit_entry, entry, &audit->entries, in_entries) {
         if (entry->first_ms / HOUR_MS != request->first_ms / HOUR_MS ||
             strcmp(entry->action, request->action) != 0)
             continue;
@@ -321,9 +311,8 @@ void edge_audit_end(struct edge_conn *conn, enum audit_outcome outcome)
 void edge_audit_recent(const struct edge *edge, json_t *entries)
 {
     if (edge->audit)
-        list_for_each (&edge->audit->entries, link)
-            edge_json_put(entries, audit_entry_at(link)->id,
-                          audit_json(edge, audit_entry_at(link)));
+        list_each (struct audit_entry, entry, &edge->audit->entries, in_entries)
+            edge_json_put(entries, entry->id, audit_json(edge, entry));
 }
 
 /* --- storing */
@@ -336,9 +325,9 @@ static bool audit_write_next(struct edge_audit *audit)
     json_t *json;
     bool is_good;
 
-    list_for_each (&audit->entries, link)
-        if (!entry && audit_entry_at(link)->stored < audit_entry_at(link)->count)
-            entry = audit_entry_at(link);
+    list_each (struct audit_entry, other, &audit->entries, in_entries)
+        if (!entry && other->stored < other->count)
+            entry = other;
     if (!entry || audit->writes_left-- == 0)
         return false;
     list_remove(&entry->in_entries);
@@ -382,8 +371,8 @@ struct flow *edge_audit_flush(struct edge *edge)
         return NULL;
     audit->flow.step = audit_written;
     audit->writes_left = 0;
-    list_for_each (&audit->entries, link)
-        audit->writes_left += audit_entry_at(link)->stored < audit_entry_at(link)->count;
+    list_each (struct audit_entry, entry, &audit->entries, in_entries)
+        audit->writes_left += entry->stored < entry->count;
     return audit_write_next(audit) ? &audit->flow : NULL;
 }
 
@@ -393,9 +382,7 @@ bool edge_audit_defer(struct edge *edge)
 
     if (!edge->audit)
         return false;
-    list_for_each (&edge->audit->entries, link) {
-        struct audit_entry *entry = audit_entry_at(link);
-
+    list_each (struct audit_entry, entry, &edge->audit->entries, in_entries) {
         if (entry->stored == entry->count)
             continue;
         if (!entry->is_reported)
@@ -409,9 +396,7 @@ void edge_audit_close(struct edge *edge)
 {
     if (!edge->audit)
         return;
-    list_for_each_safe (&edge->audit->entries, link) {
-        struct audit_entry *entry = audit_entry_at(link);
-
+    list_each_safe (struct audit_entry, entry, &edge->audit->entries, in_entries) {
         if (entry->stored < entry->count)
             audit_report(edge, AUDIT_LOST, entry);
         free(entry);

@@ -56,8 +56,7 @@ void consul_services_reply(struct edge_answer *answer, const struct result *resu
     json_t *body = json_object(), *tags = NULL;
 
     (void)result;
-    for (uint32_t i = 0; i < catalog_count(catalog); i++) {
-        const struct catalog_instance *instance = catalog_at(catalog, i);
+    catalog_each (instance, catalog) {
         const struct service *service = &instance->service;
         json_auto_t *kept = json_array();
 

@@ -90,8 +90,7 @@ static json_t *checks_at(const struct edge *edge, uint64_t id8)
     const struct catalog_peer *peer = catalog_peer(catalog, id8);
     json_t *checks = json_array();
 
-    for (uint32_t i = 0; i < catalog_count(catalog); i++) {
-        const struct catalog_instance *instance = catalog_at(catalog, i);
+    catalog_each (instance, catalog) {
         enum health health;
 
         if (instance->home != id8)

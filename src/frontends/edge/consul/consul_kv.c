@@ -324,9 +324,7 @@ static bool kv_tree_listed(struct flow *flow, const struct result *result)
     if (result->status != STATUS_OK)
         return false;
     keys->last_size = keys->holders.keys.size = 0;
-    for (uint32_t i = 0; i < result->list.item_count; i++) {
-        const struct result_item *item = &result->list.items[i];
-
+    array_each (const struct result_item, item, result->list.items, result->list.item_count) {
         (void)consul_holder_note(keys, item->key, &item->value);
         if (result->list.is_truncated && item->key.size <= KEY_SIZE_MAX)
             memcpy(keys->last, item->key.data, keys->last_size = item->key.size);

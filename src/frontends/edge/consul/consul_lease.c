@@ -241,8 +241,7 @@ static bool lease_decode(struct consul_keys *keys, struct slice value)
     if (!table_read(value, &table))
         return false;
     session->has_delay = table_lease_find(&table, LEASE_DELAY);
-    for (uint32_t i = 0; i < table.entry_count; i++) {
-        const struct table_entry *entry = &table.entries[i];
+    array_each (const struct table_entry, entry, table.entries, table.entry_count) {
         uint64_t index = consul_revision_index(entry->created);
         json_t *shown;
 

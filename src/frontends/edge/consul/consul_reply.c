@@ -214,8 +214,7 @@ json_t *consul_services_of(const struct edge_answer *answer, uint64_t id8)
     const struct catalog *catalog = answer->edge->config.catalog;
     json_t *services = json_object();
 
-    for (uint32_t i = 0; i < catalog_count(catalog); i++) {
-        const struct catalog_instance *instance = catalog_at(catalog, i);
+    catalog_each (instance, catalog) {
         json_auto_t *row = instance->home == id8 ? consul_service(answer->edge, instance) : NULL;
 
         if (row && consul_filter_fits(consul_ask_of(answer->slot)->filter, row))

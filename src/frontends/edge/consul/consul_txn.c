@@ -424,9 +424,7 @@ static bool txn_listed(struct flow *flow, const struct result *result)
     if (result->status != STATUS_OK)
         return false;
     keys->last_size = 0;
-    for (uint32_t i = 0; i < result->list.item_count; i++) {
-        const struct result_item *item = &result->list.items[i];
-
+    array_each (const struct result_item, item, result->list.items, result->list.item_count) {
         if (consul_item_is_key(item) && !txn_insert(flow, item->key))
             return false;
         if (result->list.is_truncated && item->key.size <= KEY_SIZE_MAX)

@@ -84,8 +84,7 @@ static bool watch_tell(struct edge_answer *answer, const struct table *table,
     json_t *document;
     bool is_complete = true;
 
-    for (uint32_t i = 0; i < table->event_count; i++) {
-        const struct table_event *event = &table->events[i];
+    array_each (const struct table_event, event, table->events, table->event_count) {
         const struct table_entry *before = NULL;
 
         if (event->revision < ask->watch.next || !table_range_has(&ask->range, event->entry.name) ||

@@ -368,12 +368,9 @@ static enum resp_verdict clients_unpause(struct resp_call *call)
     if (call->conn->now < peer->paused_until && !resp_may_for_all(call, SCOPE_ADMIN))
         return RESP_FAULT;
     peer->paused_until = 0;
-    list_for_each (&peer->redis, at) {
-        struct resp *resp = list_entry(at, struct resp, in_redis);
-
+    list_each (struct resp, resp, &peer->redis, in_redis)
         if (resp->is_paused && config->closed)
             config->closed(config->context, &resp->base);
-    }
     return resp_ok(call);
 }
 

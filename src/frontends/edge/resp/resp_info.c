@@ -232,8 +232,7 @@ static struct info_clients info_count_clients(const struct resp_call *call)
 {
     struct info_clients sum = {0};
 
-    list_for_each (&resp_peer(call->conn->edge)->redis, at) {
-        const struct resp *resp = list_entry(at, struct resp, in_redis);
+    list_each (const struct resp, resp, &resp_peer(call->conn->edge)->redis, in_redis) {
         struct resp_track_state track = resp_track_state(resp);
 
         if (resp != call->resp && !resp_is_connected(resp))
@@ -355,8 +354,7 @@ static void info_keyspace(struct edge_out *out, const struct edge_config *config
                           const struct result *result)
 {
     EDGE_PUT(out, "# Keyspace\r\n");
-    for (uint32_t i = 0; i < result->spaces.count; i++) {
-        const struct result_space *space = &result->spaces.items[i];
+    array_each (const struct result_space, space, result->spaces.items, result->spaces.count) {
         struct slice database = info_database(config, space->name);
         uint64_t count = space->expiring;
 

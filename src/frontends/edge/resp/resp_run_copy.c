@@ -111,12 +111,9 @@ static bool copy_compact(struct run_key *key, size_t max)
 
 void resp_run_compact(struct resp_run *run)
 {
-    for (uint32_t i = 0; i < run->key_count; i++) {
-        struct run_key *key = &run->keys[i];
-
+    array_each (struct run_key, key, run->keys, run->key_count)
         if (key->copy && (key->changes > RESTORE_CHANGES || key->steps.size > COPY_STEPS_SIZE))
             (void)copy_compact(key, key->steps.size + 256 * (size_t)key->changes);
-    }
 }
 
 /* --- fetching a key: three questions, whose writes are discarded like those of any question */

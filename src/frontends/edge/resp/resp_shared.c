@@ -267,9 +267,7 @@ static void shared_script_stored(struct resp_call *call)
         shared->reset_at = call->conn->now + BUDGET_US;
         shared->stored_bytes = 0;
     }
-    for (unsigned i = 0; i < RESP_SCRIPTS_MAX; i++) {
-        struct shared_script *script = &shared->scripts[i];
-
+    array_each (struct shared_script, script, shared->scripts, RESP_SCRIPTS_MAX) {
         if (!script->text || shared_script_id(script) != call->slot->resp.shared.subject)
             continue;
         shared->stored_bytes += script->is_stored ? 0 : SCRIPT_ROW_SIZE + script->text->size;

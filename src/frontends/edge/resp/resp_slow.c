@@ -145,8 +145,7 @@ static void latency_histogram(struct resp_call *call)
     for (size_t i = 0; i < rows; i++)
         count += latency_buckets(call, &peer->stats.commands[i]) > 0;
     resp_put_pairs(call->out, call->resp, count);
-    for (size_t i = 0; i < rows; i++) {
-        const struct resp_command_stats *stats = &peer->stats.commands[i];
+    array_each (const struct resp_command_stats, stats, peer->stats.commands, rows) {
         size_t left = latency_buckets(call, stats);
         uint64_t sum = 0;
 

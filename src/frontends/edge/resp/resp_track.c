@@ -174,12 +174,9 @@ void resp_track_caching(struct resp *resp)
 /* Returns the connected client of this peer that has an id, or NULL. */
 static struct resp *track_find_client(const struct edge *edge, uint64_t id)
 {
-    list_for_each (&resp_peer(edge)->redis, at) {
-        struct resp *resp = list_entry(at, struct resp, in_redis);
-
+    list_each (struct resp, resp, &resp_peer(edge)->redis, in_redis)
         if (resp->number == id)
             return resp_is_connected(resp) ? resp : NULL;
-    }
     return NULL;
 }
 
@@ -268,9 +265,7 @@ void resp_track_hear(struct edge_conn *conn, struct slice name)
 
 void resp_track_flushed(struct edge *edge)
 {
-    list_for_each (&resp_peer(edge)->redis, at) {
-        struct resp *resp = list_entry(at, struct resp, in_redis);
-
+    list_each (struct resp, resp, &resp_peer(edge)->redis, in_redis) {
         resp_track_hear(&resp->base, SLICE_NONE);
         if (resp->track && edge->config.closed)
             edge->config.closed(edge->config.context, &resp->base);

@@ -124,12 +124,9 @@ bool resp_wait_holds(const struct resp *resp, const struct slice *args, uint32_t
         resp->last->scope != SCOPE_READ)
         return false;
     key = wait_hash(args[1]);
-    list_for_each (moves, link) {
-        const struct resp_run *run = list_entry(link, struct resp_run, in_moves);
-
+    list_each (const struct resp_run, run, moves, in_moves)
         if (run->lists[0] == key || run->lists[1] == key)
             return true;
-    }
     return false;
 }
 

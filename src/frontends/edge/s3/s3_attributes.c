@@ -140,8 +140,7 @@ static bool attributes_put_user(struct s3_request *request)
     struct buffer *out = &request->attributes;
     size_t total = 0, skip = sizeof USER_PREFIX - 1;
 
-    for (uint32_t i = 0; i < request->headers.count; i++) {
-        const struct s3_pair *header = &request->headers.items[i];
+    array_each (const struct s3_pair, header, request->headers.items, request->headers.count) {
         size_t start;
 
         if (!slice_has_prefix(header->name, slice_text(USER_PREFIX)))

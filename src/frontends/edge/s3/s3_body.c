@@ -26,9 +26,7 @@ static bool body_init_checksum(struct s3_request *request)
     if (trailer && (algorithm == SUM_NONE || !body->is_chunked))
         return s3_fail(request, S3_InvalidRequest,
                        "x-amz-trailer must name a checksum, and needs an aws-chunked body");
-    for (uint32_t i = 0; i < request->headers.count; i++) {
-        const struct s3_pair *header = &request->headers.items[i];
-
+    array_each (const struct s3_pair, header, request->headers.items, request->headers.count) {
         if (s3_checksum_named(header->name) == SUM_NONE)
             continue;
         if (algorithm != SUM_NONE)

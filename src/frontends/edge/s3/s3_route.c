@@ -86,13 +86,10 @@ static bool route_is_header(struct slice param)
 
 static bool route_hoist(struct s3_request *request)
 {
-    for (uint32_t i = 0; i < request->params.count; i++) {
-        const struct s3_pair *param = &request->params.items[i];
-
+    array_each (const struct s3_pair, param, request->params.items, request->params.count)
         if (route_is_header(param->name) && !edge_words_have(SIGNATURE_PARAMS, param->name) &&
             !s3_header_add(request, &request->text, param->name, param->value))
             return false;
-    }
     return true;
 }
 

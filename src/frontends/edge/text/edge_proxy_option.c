@@ -359,8 +359,7 @@ static json_t *option_json(const struct option_row *row, const void *member, boo
 
 void edge_proxy_options_put(const struct route *route, bool shows_secrets, json_t *object)
 {
-    for (size_t i = 0; i < OPTION_ROWS; i++) {
-        const struct option_row *row = &option_rows[i];
+    array_each (const struct option_row, row, option_rows, OPTION_ROWS) {
         json_t *value = option_json(row, (const uint8_t *)route + row->offset, shows_secrets);
 
         if (value)

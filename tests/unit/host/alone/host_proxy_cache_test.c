@@ -26,9 +26,7 @@ static void wait_until(unsigned wanted)
 
     for (unsigned i = 0; i < TURNS_MAX && count != wanted; i++) {
         proxy_turn();
-        count = 0;
-        list_for_each (&world.proxy->waits[PROXY_WAIT_COPY], link)
-            count++;
+        count = (unsigned)list_count(&world.proxy->waits[PROXY_WAIT_COPY]);
     }
     assert_int_equal(count, wanted);
 }

@@ -535,8 +535,9 @@ TEST(test_of_two_holders_that_fence_each_other_one_keeps_its_lock)
     (void)net_ask(net, 1, &FLUSH_LOCK);
     net_run(net, 1500);
     for (unsigned peer = 0; peer < 2; peer++)
-        list_for_each (&net->peers[peer].node->state.nslocks->holders, link)
-            working += list_entry(link, struct nslock_holder, link)->phase == NSLOCK_WORKING;
+        list_each (struct nslock_holder, holder, &net->peers[peer].node->state.nslocks->holders,
+                   link)
+            working += holder->phase == NSLOCK_WORKING;
     assert_int_equal(working, 1);
     net_delete(net);
 }

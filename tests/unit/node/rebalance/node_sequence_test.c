@@ -166,8 +166,8 @@ TEST(test_a_peer_does_not_list_itself)
     for (unsigned i = 0; i < 3; i++) {
         const struct node *node = net->peers[i].node;
 
-        list_for_each (&node->peer_list, at)
-            assert_true(list_entry(at, struct node_peer, in_peers)->id8 != node->self);
+        list_each (struct node_peer, peer, &node->peer_list, in_peers)
+            assert_true(peer->id8 != node->self);
     }
     net_delete(net);
 }

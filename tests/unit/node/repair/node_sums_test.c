@@ -121,9 +121,9 @@ TEST(test_who_is_not_counted_is_not_compared)
     assert_true(node_uncounted(node) > 0);
     assert_false(node_is_counted(node));
     assert_int_equal(net_put(net, 1, "served", "v")->status, STATUS_OK);
-    list_for_each (&net->peers[0].node->peer_list, link) /* no round with it came to its end */
-        assert_true(list_entry(link, struct node_peer, in_peers)->synced_at <
-                    net->now - INSTANT_S(4));
+    list_each (struct node_peer, peer, &net->peers[0].node->peer_list,
+               in_peers) /* no round with it came to its end */
+        assert_true(peer->synced_at < net->now - INSTANT_S(4));
     node->state.recount->walk.is_running = false;
     node_recount_want(node, node->state.recount->walk.partition);
     net_run(net, 5000);

@@ -80,8 +80,9 @@ TEST(test_invalidations_are_resent_until_acknowledged)
     net->cut[0][1] = net->cut[1][0] = false;
     run_with_driver(net, 60000);
     assert_int_equal(net->spent_count, 3 * 512);
-    list_for_each (&net->peers[0].node->peer_list, at) /* anti-entropy would pull from itself */
-        assert_true(list_entry(at, struct node_peer, in_peers)->id8 != net->peers[0].node->self);
+    list_each (struct node_peer, peer, &net->peers[0].node->peer_list,
+               in_peers) /* anti-entropy would pull from itself */
+        assert_true(peer->id8 != net->peers[0].node->self);
     net_delete(net);
 }
 
