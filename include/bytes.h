@@ -105,6 +105,8 @@ struct buffer {
 void buffer_init(struct buffer *buffer, size_t max);
 /* buffer_close frees the bytes. The buffer may be initialised again. */
 void buffer_close(struct buffer *buffer);
+/* The type of a local buffer that is freed at the end of its scope, like jansson's json_auto_t. */
+#define buffer_auto __attribute__((cleanup(buffer_close))) struct buffer
 /* buffer_append copies `size` bytes to the end; false and nothing changed above `max` or when no
  * memory is left. `data` must not point into the buffer. */
 bool buffer_append(struct buffer *buffer, const void *data, size_t size);

@@ -9,7 +9,7 @@
 static bool cli_token(struct cli *cli)
 {
     const char *path = cli->options[OPTION_TOKEN_FILE], *text = getenv("GOSSAMER_TOKEN");
-    struct buffer file;
+    buffer_auto file = {0};
     size_t size = 0;
 
     if (!path) {
@@ -29,7 +29,6 @@ static bool cli_token(struct cli *cli)
     cli->token = size ? calloc(1, size + 1) : NULL;
     if (cli->token)
         memcpy(cli->token, file.data, size);
-    buffer_close(&file);
     return true;
 }
 

@@ -54,47 +54,45 @@ static void offer(const struct wish *wish, const char *word, const char *help)
 
 static void offer_names(const struct wish *wish, const struct name_list *from)
 {
-    json_t *json = cli_get_quietly(&wish->cli, from->path), *one, *inner;
+    json_auto_t *json = cli_get_quietly(&wish->cli, from->path);
+    json_t *one, *inner;
     size_t at, i;
 
-    json_array_foreach(json_object_get(json, from->list), at, one)
-    {
+    json_array_foreach (json_object_get(json, from->list), at, one) {
         const json_t *name = json_object_get(one, from->member);
 
         if (json_is_string(name))
             offer(wish, json_string_value(name), from->help ? cli_string(one, from->help) : NULL);
-        json_array_foreach(name, i, inner)
-        {
+        json_array_foreach (name, i, inner) {
             const char *id = cli_string(inner, from->help);
 
             if (id)
                 offer(wish, id, cli_string(one, "name"));
         }
     }
-    json_decref(json);
 }
 
 static void offer_namespaces(const struct wish *wish, const char *end)
 {
-    json_t *json = cli_census_counted(&wish->cli), *one;
+    json_auto_t *json = cli_census_counted(&wish->cli);
+    json_t *one;
     char word[256];
     size_t at;
 
-    json_array_foreach(json_object_get(json, "namespaces"), at, one)
-    {
+    json_array_foreach (json_object_get(json, "namespaces"), at, one) {
         const char *name = cli_string(one, "namespace");
 
         if (name && (size_t)snprintf(word, sizeof(word), "%s%s", name, end) < sizeof(word))
             offer(wish, word, NULL);
     }
-    json_decref(json);
 }
 
 static void offer_keys(const struct wish *wish)
 {
     const char *slash = strchr(wish->begin, '/');
     char path[CLI_URL_MAX], word[2048];
-    json_t *json, *item;
+    json_auto_t *json = NULL;
+    json_t *item;
     size_t at;
 
     cli_url(path, "/v1/kv/", slice_of(wish->begin, (size_t)(slash - wish->begin)));
@@ -102,22 +100,21 @@ static void offer_keys(const struct wish *wish)
     if (cli_url_is_full(path))
         return;
     json = cli_get_quietly(&wish->cli, path);
-    json_array_foreach(json_object_get(json, "items"), at, item)
-    {
+    json_array_foreach (json_object_get(json, "items"), at, item) {
         const char *key = cli_string(item, "key");
 
         if (key && (size_t)snprintf(word, sizeof(word), "%.*s/%s", (int)(slash - wish->begin),
                                     wish->begin, key) < sizeof(word))
             offer(wish, word, NULL);
     }
-    json_decref(json);
 }
 
 static void offer_files(const struct wish *wish)
 {
     char path[CLI_URL_MAX], word[2048];
     struct file_name name;
-    json_t *page, *rows, *row;
+    json_auto_t *page = NULL, *rows = NULL;
+    json_t *row;
     size_t at;
 
     if (cli_file_name_parse(wish->begin, &name))
@@ -125,13 +122,10 @@ static void offer_files(const struct wish *wish)
     cli_file_list_url(&name, false, "", path);
     page = cli_get_quietly(&wish->cli, path);
     rows = cli_file_rows(page);
-    json_array_foreach(rows, at, row)
-    {
+    json_array_foreach (rows, at, row) {
         snprintf(word, sizeof(word), "%s/%s", name.bucket, cli_file_text(row, "path"));
         offer(wish, word, NULL);
     }
-    json_decref(rows);
-    json_decref(page);
 }
 
 /* Words between bars, such as one|quorum|all; those in capitals stand for something else. Of

@@ -505,23 +505,21 @@ int cli_ask_with_json(const struct cli *cli, const char *method, const char *pat
 int cli_get_optional(const struct cli *cli, const char *path, long expected, json_t **json)
 {
     const struct cli_request request = {.method = "GET", .path = path, .expected = expected};
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code = expected == CLI_ANY_STATUS ? cli_ask(cli, &request, &reply)
                                           : cli_ask_checked(cli, &request, &reply);
 
     *json = code == CLI_DONE && reply.status == 200 ? cli_reply_parse(&reply) : NULL;
-    cli_reply_close(&reply);
     return code;
 }
 
 json_t *cli_get_quietly(const struct cli *cli, const char *path)
 {
     const struct cli_request request = {.method = "GET", .path = path, .is_quiet = true};
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     json_t *json = NULL;
 
     if (cli_ask(cli, &request, &reply) == CLI_DONE && reply.status == 200)
         json = cli_reply_parse(&reply);
-    cli_reply_close(&reply);
     return json;
 }

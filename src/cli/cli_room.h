@@ -335,6 +335,7 @@ CURLcode cli_ask_at(const struct cli *cli, const struct cli_request *request,
 /* cli_unreachable prints why a request to a peer failed, and returns CLI_UNREACHABLE. */
 int cli_unreachable(const struct cli_peer *peer, CURLcode outcome);
 void cli_reply_close(struct cli_reply *reply);
+#define cli_reply_auto __attribute__((cleanup(cli_reply_close))) struct cli_reply
 /* cli_reply_parse returns the body as JSON, or NULL. Its strings may contain zero bytes.
  * cli_reply_json also prints an error if the body is not JSON. */
 json_t *cli_reply_parse(const struct cli_reply *reply);

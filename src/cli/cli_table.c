@@ -85,8 +85,7 @@ static void plan_measure(struct table_plan *plan, const json_t *rows,
 
     for (unsigned i = 0; i < count; i++) {
         plan->widths[i] = cli_width(columns[i].title);
-        json_array_foreach(rows, at, row)
-        {
+        json_array_foreach (rows, at, row) {
             size_t width = cli_width(plan_text(plan, row, &columns[i], room));
 
             if (width > plan->widths[i])
@@ -149,8 +148,7 @@ static void table_fill(struct libscols_table *table, const json_t *rows,
     size_t at;
     json_t *row;
 
-    json_array_foreach(rows, at, row)
-    {
+    json_array_foreach (rows, at, row) {
         struct libscols_line *line = scols_table_new_line(table, NULL);
         char room[32];
 

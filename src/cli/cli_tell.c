@@ -166,7 +166,7 @@ static const char *problem_hint(const json_t *problem, char room[CLI_SAY_MAX])
 
 int cli_problem(const struct cli *cli, const struct cli_reply *reply)
 {
-    json_t *problem = cli_reply_parse(reply);
+    json_auto_t *problem = cli_reply_parse(reply);
     const char *title = cli_string(problem, "title");
     char said[2][CLI_SAY_MAX];
     const char *detail = cli_say(cli_string(problem, "detail"), said[0]);
@@ -193,7 +193,6 @@ int cli_problem(const struct cli *cli, const struct cli_reply *reply)
         problem_text(cli, reply);
     if (json_is_false(json_object_get(problem, "definite")))
         fputs("note: the request may still have been applied; check before you retry\n", stderr);
-    json_decref(problem);
     return code;
 }
 
@@ -274,18 +273,17 @@ const char *cli_route_peers(const struct cli *cli, const struct cli_reply *reply
 
 int cli_change(const struct cli *cli, const struct cli_request *request, const char *done)
 {
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code = cli_ask_checked(cli, request, &reply);
 
     if (code == CLI_DONE)
         code = cli_put_done(cli, &reply, done);
-    cli_reply_close(&reply);
     return code;
 }
 
 int cli_answer(const struct cli *cli, const struct cli_request *request, json_t **json)
 {
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code = cli_ask_json(cli, request, json, &reply);
 
     if (code == CLI_DONE && cli->is_json) {
@@ -293,7 +291,6 @@ int cli_answer(const struct cli *cli, const struct cli_request *request, json_t 
         json_decref(*json);
         *json = NULL;
     }
-    cli_reply_close(&reply);
     return code;
 }
 

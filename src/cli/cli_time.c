@@ -176,7 +176,7 @@ void cli_cluster_time_learn(const struct cli *cli)
     bool is_found = false;
 
     for (unsigned i = 0; i < count && !is_found; i++) {
-        struct cli_reply reply = {0};
+        cli_reply_auto reply = {0};
         uint64_t date_ms;
 
         is_found = cli_ask_at(cli, &request, &peers[i], &reply) == CURLE_OK &&
@@ -185,7 +185,6 @@ void cli_cluster_time_learn(const struct cli *cli)
                    cli_reply_time(&reply, &date_ms);
         if (is_found)
             cluster_ahead_ms = (int64_t)(date_ms - time_local_ms());
-        cli_reply_close(&reply);
     }
     if (llabs(cluster_ahead_ms) < DATE_ERROR_MS)
         cluster_ahead_ms = 0;

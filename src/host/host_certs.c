@@ -47,7 +47,7 @@ static void certs_on_serve(void *context, const char *name, struct slice chain, 
 static void certs_on_challenge(void *context, const char *name, const uint8_t *digest)
 {
     struct host *host = ((struct host_certs *)context)->host;
-    struct buffer chain = {.max = CERT_CHAIN_MAX}, key = {.max = CERT_KEY_MAX};
+    buffer_auto chain = {.max = CERT_CHAIN_MAX}, key = {.max = CERT_KEY_MAX};
     char detail[HOST_DETAIL_SIZE] = "out of memory";
 
     if (host->certs && !digest)
@@ -58,8 +58,6 @@ static void certs_on_challenge(void *context, const char *name, const uint8_t *d
                            (struct host_tls_pem){buffer_slice(&chain), buffer_slice(&key)}, true,
                            detail) != STATUS_OK))
         host_log(&host->log, LEVEL_ERROR, "cannot answer the challenge for %s: %s", name, detail);
-    buffer_close(&chain);
-    buffer_close(&key);
 }
 
 static void certs_on_account(void *context, struct slice thumbprint)

@@ -112,13 +112,12 @@ void node_pipeline_begin(struct node *node, struct node_task *task)
                                                   .expired = pipeline_expired};
     uint32_t first = node->fx->count;
     uint32_t pending = store_pending_count(node->pending);
-    struct buffer answers;
+    buffer_auto answers = {0};
 
     buffer_init(&answers, PIPELINE_BYTES_MAX);
     if (node_takes_batches(node, task->op.ns))
         pipeline_run_all(node, task, &answers);
     node_task_answer(task, buffer_slice(&answers), 1);
-    buffer_close(&answers);
     if (node->ports.store.is_immediate || store_pending_count(node->pending) == pending) {
         pipeline_stored(node, task, STATUS_OK);
         return;

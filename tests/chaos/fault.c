@@ -289,8 +289,7 @@ static bool fault_is_whole(struct peer *peer)
                     client_metric(&peer->client, "gossamer_keys") > 0;
     size_t at;
 
-    json_array_foreach(json_object_get(summary, "warnings"), at, warning)
-    {
+    json_array_foreach (json_object_get(summary, "warnings"), at, warning) {
         const char *code = json_string_value(json_object_get(warning, "code"));
 
         is_whole = is_whole && !(code && strcmp(code, "recovering") == 0);

@@ -136,8 +136,7 @@ static json_t *worker_values(const struct client_reply *reply)
     if (reply->status != 300)
         return values;
     body = json_loadb(reply->body, reply->body_size, 0, NULL);
-    json_array_foreach(json_object_get(body, "values"), i, entry)
-    {
+    json_array_foreach (json_object_get(body, "values"), i, entry) {
         const char *etag = json_string_value(json_object_get(entry, "etag"));
         json_t *data = json_object_get(entry, "data");
 

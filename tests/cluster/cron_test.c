@@ -236,8 +236,7 @@ static bool was_killed(const json_t *record, long long tick)
     json_t *run;
     size_t i;
 
-    json_array_foreach(json_object_get(record, "runs"), i, run)
-    {
+    json_array_foreach (json_object_get(record, "runs"), i, run) {
         if (cluster_number(run, "tick") == tick)
             return strcmp(json_string_value(json_object_get(run, "state")), "interrupted") == 0 &&
                    kill((pid_t)strtol(json_string_value(json_object_get(run, "runner")), NULL, 10),

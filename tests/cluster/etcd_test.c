@@ -137,8 +137,7 @@ TEST(test_the_members_are_those_listeners)
         unsigned found = 0;
 
         snprintf(url, sizeof url, "http://127.0.0.1:%u", ports[i]);
-        json_array_foreach(json_object_get(json, "members"), at, member)
-        {
+        json_array_foreach (json_object_get(json, "members"), at, member) {
             const json_t *urls = json_object_get(member, "clientURLs");
 
             found += strcmp(json_string_value(json_array_get(urls, 0)), url) == 0;

@@ -192,8 +192,7 @@ static void check_listing(struct peer *peer)
         size_t at;
 
         EXPECT(page || proc_now_ms() < end, "no listing at %s for 20 s", peer->name);
-        json_array_foreach(json_object_get(page, "items"), at, item)
-        {
+        json_array_foreach (json_object_get(page, "items"), at, item) {
             const char *name = json_string_value(json_object_get(item, "key"));
             unsigned long key = name && strlen(name) == 8 ? strtoul(name + 3, NULL, 10) : KEYS;
 

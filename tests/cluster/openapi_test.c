@@ -16,8 +16,7 @@ static bool target_of(const char *path, const json_t *operation, char target[500
     char mark = '?';
 
     snprintf(target, 500, "%s", path);
-    json_array_foreach(params, i, param)
-    {
+    json_array_foreach (params, i, param) {
         const char *name = json_string_value(json_object_get(param, "name"));
         const json_t *example = json_object_get(param, "example");
         const char *value = json_string_value(example);
@@ -91,8 +90,7 @@ TEST(test_a_live_peer_answers_as_the_document_says)
                      201);
     assert_non_null(json);
     for (size_t i = 0; i < 4; i++)
-        json_object_foreach(json_object_get(json, "paths"), path, item)
-        {
+        json_object_foreach (json_object_get(json, "paths"), path, item) {
             const json_t *operation = json_object_get(item, methods[i]);
 
             count += operation && replay(methods[i], path, operation);
@@ -126,7 +124,7 @@ TEST(test_a_large_batch)
     assert_int_equal(reply.status, 200);
     results = json_loadb(reply.body, reply.body_size, 0, NULL);
     assert_int_equal(json_array_size(json_object_get(results, "results")), BATCH);
-    json_array_foreach(json_object_get(results, "results"), i, result)
+    json_array_foreach (json_object_get(results, "results"), i, result)
         assert_int_equal(json_integer_value(json_object_get(result, "status")), i % 2 ? 201 : 204);
     json_decref(results);
     results = client_json(&cluster.peers[0].client, "/v1/crdt/many/sum");
@@ -155,7 +153,7 @@ TEST(test_folded_pages_of_all_peers)
 
         assert_non_null(json);
         assert_int_equal(json_array_size(json_object_get(json, "items")), 0);
-        json_array_foreach(json_object_get(json, "prefixes"), i, prefix)
+        json_array_foreach (json_object_get(json, "prefixes"), i, prefix)
             strncat(told, json_string_value(prefix), 10);
         next = json_string_value(json_object_get(json, "next"));
         snprintf(path, sizeof path, "/v1/kv/folded?delimiter=/&limit=2&next=%s", next ? next : "");

@@ -292,8 +292,7 @@ static void expect_spread(struct client *asked, unsigned key)
     snprintf(path, sizeof path, "/v1/ring/lookup?ns=app&key=key%u", key);
     answer = client_json(asked, path);
     assert_non_null(answer);
-    json_array_foreach(json_object_get(answer, "owners"), i, owner)
-    {
+    json_array_foreach (json_object_get(answer, "owners"), i, owner) {
         const char *name = json_string_value(json_object_get(owner, "peer"));
 
         assert_int_equal(strncmp(name, "peer-", 5), 0);

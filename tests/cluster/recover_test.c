@@ -82,8 +82,7 @@ static bool is_trusted(void *context)
     bool is_recovering = !summary;
     size_t at;
 
-    json_array_foreach(warnings, at, warning)
-    {
+    json_array_foreach (warnings, at, warning) {
         const char *code = json_string_value(json_object_get(warning, "code"));
 
         is_recovering |= code && strcmp(code, "recovering") == 0;

@@ -64,8 +64,7 @@ static unsigned walk(unsigned first)
         const char *next = json_string_value(json_object_get(json, "next"));
         size_t at;
 
-        json_array_foreach(json_object_get(json, "items"), at, item)
-        {
+        json_array_foreach (json_object_get(json, "items"), at, item) {
             (void)snprintf(wanted, sizeof(wanted), "k%02u", seen++);
             assert_string_equal(json_string_value(json_object_get(item, "key")), wanted);
         }

@@ -86,8 +86,9 @@ static bool shows(struct peer *peer, const char *expected)
     char text[200] = "";
     size_t i, used = 0;
 
-    json_array_foreach(json_object_get(document, "value"), i, member) used += (size_t)snprintf(
-        text + used, sizeof text - used, "%s%s", used ? " " : "", json_string_value(member));
+    json_array_foreach (json_object_get(document, "value"), i, member)
+        used += (size_t)snprintf(text + used, sizeof text - used, "%s%s", used ? " " : "",
+                                 json_string_value(member));
     json_decref(document);
     return strcmp(text, expected) == 0;
 }

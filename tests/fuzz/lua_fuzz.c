@@ -103,8 +103,8 @@ static bool json_is_same(json_t *a, json_t *b)
         return json_equal(a, b);
     for (size_t i = 0; i < json_array_size(a); i++)
         is_same = is_same && json_is_same(json_array_get(a, i), json_array_get(b, i));
-    json_object_foreach(a, key, value) is_same =
-        is_same && json_is_same(value, json_object_get(b, key));
+    json_object_foreach (a, key, value)
+        is_same = is_same && json_is_same(value, json_object_get(b, key));
     return is_same && (json_is_array(b) || json_is_object(b));
 }
 

@@ -34,9 +34,9 @@ static bool route_add(struct catalog *catalog, json_t *json)
     struct service service;
     const char *name;
 
-    json_object_foreach(
-        json, name, value) if (!edge_proxy_option_is(name) ||
-                               edge_proxy_option_read(name, value, &route, &lists)) return false;
+    json_object_foreach (json, name, value)
+        if (!edge_proxy_option_is(name) || edge_proxy_option_read(name, value, &route, &lists))
+            return false;
     if (edge_proxy_options_finish(json, &route))
         return false;
     route.cache = route.redirect.size > 0 ? 0 : 1u << 20;

@@ -102,8 +102,7 @@ static bool scrapes(void *count)
     uintptr_t up = 0;
     size_t i;
 
-    json_array_foreach(targets, i, target)
-    {
+    json_array_foreach (targets, i, target) {
         const char *found =
             json_string_value(json_object_get(json_object_get(target, "labels"), "found"));
         const char *health = json_string_value(json_object_get(target, "health"));
@@ -192,8 +191,7 @@ static unsigned who_answers(void)
     unsigned who = 2;
     size_t i;
 
-    json_array_foreach(json_object_get(json, "members"), i, member)
-    {
+    json_array_foreach (json_object_get(json, "members"), i, member) {
         const char *name = json_string_value(json_object_get(member, "name"));
 
         if (name && json_is_true(json_object_get(member, "self")))

@@ -153,8 +153,7 @@ static void audit_check(struct front_client *client)
 
         if (!reply)
             return;
-        json_array_foreach(json_object_get(reply->value, "entries"), at, entry)
-        {
+        json_array_foreach (json_object_get(reply->value, "entries"), at, entry) {
             const char *digit = strpbrk(front_text(json_object_get(entry, "target")), "123");
 
             logged[digit ? *digit - '0' : 0] += front_number(json_object_get(entry, "count"));

@@ -68,12 +68,11 @@ static int apply_make_space(const struct apply *apply)
  * plan either prunes that route, or stores it later with another host or path. */
 static int apply_run_route(const struct apply *apply, const struct apply_entry *entry)
 {
-    json_t *known = json_incref(cli_apply_route_find(apply, entry->after));
+    json_auto_t *known = json_incref(cli_apply_route_find(apply, entry->after));
     int code = known && strcmp(cli_file_text(known, "id"), entry->id) != 0
                    ? cli_apply_route_remove(apply, cli_file_text(known, "id"))
                    : CLI_DONE;
 
-    json_decref(known);
     if (code == CLI_DONE && !json_object_get(apply->routes, entry->id))
         code = apply_make_space(apply);
     if (code == CLI_DONE)
@@ -142,7 +141,7 @@ int cli_apply(struct cli *cli)
 {
     struct apply apply = {.cli = cli, .path = cli->arguments[0]};
     bool is_json = cli->is_json;
-    struct buffer file = {.max = APPLY_FILE_MAX};
+    buffer_auto file = {.max = APPLY_FILE_MAX};
     int code;
 
     cli->is_json = false; /* the steps must not print JSON documents of their own */
@@ -153,7 +152,6 @@ int cli_apply(struct cli *cli)
         code = apply_finish(&apply, is_json);
     else
         fputs("nothing was changed\n", stderr);
-    buffer_close(&file);
     cli_apply_close(&apply);
     return code;
 }

@@ -66,8 +66,7 @@ static const char *validate_field(const struct apply_entry *entry, const char *d
     const char *start = strchr(detail, '"'), *end = start ? strchr(start + 1, '"') : NULL, *name;
     json_t *value;
 
-    json_object_foreach(entry->fields, name, value)
-    {
+    json_object_foreach (entry->fields, name, value) {
         if (end && slice_equal(slice_text(name), slice_of(start + 1, (size_t)(end - start - 1))))
             return name;
     }
@@ -109,8 +108,8 @@ int cli_apply_validate(const struct apply *apply, struct apply_entry *entry, con
     (void)snprintf(url, sizeof(url), "%s%cdry_run=true", path, strchr(path, '?') ? '&' : '?');
     *shown = NULL;
     for (bool is_valid = false; code == CLI_DONE && !is_valid;) {
-        struct cli_reply reply;
-        json_t *json;
+        cli_reply_auto reply = {0};
+        json_auto_t *json = NULL;
 
         code = cli_ask_with_json(apply->cli, "PUT", url, entry->fields, &reply);
         json = cli_reply_parse(&reply);
@@ -124,8 +123,6 @@ int cli_apply_validate(const struct apply *apply, struct apply_entry *entry, con
         else if (code == CLI_DONE)
             code = cli_fail(cli_problem(apply->cli, &reply), NULL, "%s:%u: cannot check this %s",
                             apply->path, entry->line, cli_apply_kind(entry));
-        json_decref(json);
-        cli_reply_close(&reply);
     }
     return code;
 }

@@ -17,8 +17,7 @@ static void namespace_trim(json_t *settings)
         (void)json_object_del(settings, "eviction");
     if (cli_has_text(settings, "placement", "spread"))
         (void)json_object_del(settings, "placement");
-    json_object_foreach_safe(settings, next, name, value)
-    {
+    json_object_foreach_safe (settings, next, name, value) {
         if (json_is_null(value) || (json_is_integer(value) && json_integer_value(value) == 0))
             (void)json_object_del(settings, name);
     }
@@ -27,27 +26,25 @@ static void namespace_trim(json_t *settings)
 /* Returns the settings that the namespace in a response has itself, as a new object. */
 static json_t *namespace_own(const struct cli_reply *reply)
 {
-    json_t *shown = reply->status < 300 ? cli_reply_parse(reply) : NULL;
+    json_auto_t *shown = reply->status < 300 ? cli_reply_parse(reply) : NULL;
     json_t *own = cli_space_own(shown);
 
     (void)json_object_set(own, "history", json_object_get(shown, "history"));
     (void)json_object_set(own, "history_bytes", json_object_get(shown, "history_bytes"));
     (void)json_object_set(own, "placement", json_object_get(shown, "placement"));
     namespace_trim(own);
-    json_decref(shown);
     return own;
 }
 
 static int namespace_read(const struct apply *apply, struct apply_entry *entry, const char *path)
 {
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code = cli_ask(apply->cli, &(struct cli_request){.method = "GET", .path = path}, &reply);
 
     /* The dry run reports an invalid name, with its line. */
     if (code == CLI_DONE && reply.status >= 300 && reply.status != 400 && reply.status != 404)
         code = cli_problem(apply->cli, &reply);
     entry->before = namespace_own(&reply);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -80,14 +77,11 @@ static int namespace_validate(const struct apply *apply, struct apply_entry *ent
                               const char *path)
 {
     char url[CLI_URL_MAX + 16];
-    json_t *shown;
-    int code;
+    json_auto_t *shown = NULL;
 
     (void)snprintf(url, sizeof(url), "%s%s", path,
                    namespace_follows_move(apply, entry) ? "?force=true" : "");
-    code = cli_apply_validate(apply, entry, url, &shown);
-    json_decref(shown);
-    return code;
+    return cli_apply_validate(apply, entry, url, &shown);
 }
 
 /* Finds the changes that are valid by themselves, but impossible for this namespace. */
@@ -116,8 +110,7 @@ int cli_apply_namespace_plan(const struct apply *apply, struct apply_entry *entr
     int code = cli_space_path(entry->name, path);
     const char *name;
 
-    json_object_foreach(entry->fields, name, value)
-    {
+    json_object_foreach (entry->fields, name, value) {
         if (strcmp(cli_file_text(entry->fields, name), "default") == 0)
             (void)json_object_set_new(entry->fields, name,
                                       strcmp(name, "history") == 0 ? json_string("off")
@@ -141,7 +134,7 @@ int cli_apply_namespace_plan(const struct apply *apply, struct apply_entry *entr
 int cli_apply_namespace_run(const struct apply *apply, const struct apply_entry *entry)
 {
     char path[CLI_URL_MAX];
-    struct cli_reply reply = {0};
+    cli_reply_auto reply = {0};
     int code = cli_space_path(entry->name, path);
 
     code =
@@ -151,6 +144,5 @@ int cli_apply_namespace_run(const struct apply *apply, const struct apply_entry 
     if (reply.status == 409 && memmem(reply.body.data, reply.body.size, "force=true", 10))
         fprintf(stderr, "note: make this change with `gossamer namespaces set %s replicas=%lld`\n",
                 entry->name, cli_integer(entry->after, "replicas"));
-    cli_reply_close(&reply);
     return code;
 }

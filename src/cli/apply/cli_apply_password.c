@@ -27,12 +27,11 @@ int cli_apply_passwords(const struct apply *apply, struct apply_entry *entry)
     json_t *users = json_object_get(entry->fields, APPLY_USERS), *value;
     const json_t *stored = json_object_get(entry->before, APPLY_USERS);
     unsigned line = cli_apply_line(entry, APPLY_USERS);
-    json_t *hashes = json_object();
+    json_auto_t *hashes = json_object();
     int code = CLI_DONE;
     const char *user;
 
-    json_object_foreach(users, user, value)
-    {
+    json_object_foreach (users, user, value) {
         const char *password = cli_file_text(users, user);
 
         if (code != CLI_DONE || route_is_password_hash(slice_text(password)) ||
@@ -42,6 +41,5 @@ int cli_apply_passwords(const struct apply *apply, struct apply_entry *entry)
             code = cli_apply_fail(apply, line, "cannot use the password of \"%s\"", user);
     }
     (void)json_object_update(users, hashes);
-    json_decref(hashes);
     return code;
 }

@@ -137,7 +137,8 @@ static int read_value(struct reading *in, struct fy_node *node, json_t **json, u
     }
     while (code == CLI_DONE && json_is_object(*json) &&
            (pair = fy_node_mapping_iterate(node, &at))) {
-        json_t *key = NULL, *value = NULL;
+        json_auto_t *key = NULL;
+        json_t *value = NULL;
         const char *name;
 
         code = read_pair(in, pair, &name, &item, depth + 1);
@@ -146,7 +147,6 @@ static int read_value(struct reading *in, struct fy_node *node, json_t **json, u
         code = code == CLI_DONE ? read_key(in, name, *json, &key) : code;
         code = code == CLI_DONE ? read_value(in, item, &value, depth + 1) : code;
         (void)json_object_set_new(*json, json_string_value(key), value);
-        json_decref(key);
     }
     return code;
 }
@@ -196,7 +196,7 @@ static void read_type(struct apply_entry *entry, const char *name, const char *t
 static int read_field(struct reading *in, struct apply_entry *entry, const char *name,
                       struct fy_node *node)
 {
-    json_t *value = NULL;
+    json_auto_t *value = NULL;
     int code;
 
     if (json_object_get(entry->fields, name))
@@ -219,7 +219,6 @@ static int read_field(struct reading *in, struct apply_entry *entry, const char 
         code = cli_apply_fail(in->apply, in->line,
                               "%s must be a whole number, with or without a unit, such as 1500MB",
                               name);
-    json_decref(value);
     return code;
 }
 
@@ -274,7 +273,7 @@ static int read_namespace(struct reading *in, struct fy_node_pair *pair, json_t 
 {
     struct apply_entry *entry;
     struct fy_node *value;
-    json_t *key = NULL;
+    json_auto_t *key = NULL;
     const char *name;
     int code = read_pair(in, pair, &name, &value, 0);
 
@@ -287,7 +286,6 @@ static int read_namespace(struct reading *in, struct fy_node_pair *pair, json_t 
     } else if (code == CLI_DONE) {
         code = cli_out_of_memory();
     }
-    json_decref(key);
     return code;
 }
 
@@ -296,7 +294,7 @@ static int read_namespaces(struct reading *in, struct fy_node *node)
     struct fy_node_pair *pair;
     int code = CLI_DONE;
     void *at = NULL;
-    json_t *seen;
+    json_auto_t *seen = NULL;
 
     if (!fy_node_is_mapping(node))
         return cli_apply_fail(in->apply, in->line,
@@ -304,7 +302,6 @@ static int read_namespaces(struct reading *in, struct fy_node *node)
     seen = json_object();
     while (code == CLI_DONE && (pair = fy_node_mapping_iterate(node, &at)))
         code = read_namespace(in, pair, seen);
-    json_decref(seen);
     return code;
 }
 
@@ -403,7 +400,7 @@ static int read_yaml(struct apply *apply, struct slice text)
 int cli_apply_read(struct apply *apply, struct slice bytes)
 {
     const char *encoding = cli_encoding_mark(&bytes);
-    struct buffer text = {.max = 2 * bytes.size};
+    buffer_auto text = {.max = 2 * bytes.size};
     const uint8_t *nul;
     bool is_valid;
     size_t bad;
@@ -420,6 +417,5 @@ int cli_apply_read(struct apply *apply, struct slice bytes)
     else
         code = cli_apply_fail(apply, cli_lines(buffer_slice(&text)) + 1,
                               "invalid character; save the file as UTF-8");
-    buffer_close(&text);
     return code;
 }

@@ -38,8 +38,7 @@ json_t *cli_apply_route_find(const struct apply *apply, const json_t *route)
     const char *id;
     json_t *known;
 
-    json_object_foreach(apply->routes, id, known)
-    {
+    json_object_foreach (apply->routes, id, known) {
         if (route_is_same_match(known, route))
             return known;
     }
@@ -48,18 +47,16 @@ json_t *cli_apply_route_find(const struct apply *apply, const json_t *route)
 
 int cli_apply_routes_read(struct apply *apply)
 {
-    json_t *json = NULL, *route;
+    json_auto_t *json = NULL;
+    json_t *route;
     int code = cli_get_json(apply->cli, "/v1/routes", &json, NULL);
     size_t at;
 
     if (code == CLI_DONE && !json_is_array(json_object_get(json, "routes")))
         code = cli_not_a_peer("the response is not a list of routes");
     apply->routes = json_object();
-    json_array_foreach(json_object_get(json, "routes"), at, route)
-    {
+    json_array_foreach (json_object_get(json, "routes"), at, route)
         (void)json_object_set(apply->routes, cli_file_text(route, "id"), route);
-    }
-    json_decref(json);
     return code;
 }
 
@@ -139,8 +136,7 @@ int cli_apply_routes_prune(struct apply *apply)
     const char *id;
     json_t *route;
 
-    json_object_foreach(apply->routes, id, route)
-    {
+    json_object_foreach (apply->routes, id, route) {
         bool is_site = json_object_get(route, "deployment") != NULL;
         struct apply_entry *entry;
 
@@ -174,8 +170,7 @@ int cli_apply_route_check(const struct apply *apply, const struct apply_entry *e
             return cli_apply_fail(apply, entry->line, "the %s on line %u already has the id %s",
                                   cli_apply_kind(other), other->line, entry->id);
     }
-    json_object_foreach(apply->routes, id, known)
-    {
+    json_object_foreach (apply->routes, id, known) {
         if (route_is_same_match(known, entry->after) && !route_owner(apply, id))
             return cli_apply_fail(
                 apply, entry->line,
@@ -190,14 +185,13 @@ int cli_apply_route_check(const struct apply *apply, const struct apply_entry *e
 int cli_apply_route_put(const struct apply *apply, const struct apply_entry *entry)
 {
     char url[CLI_URL_MAX];
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code;
 
     cli_url(url, "/v1/routes/", slice_text(entry->id));
     code = cli_ask_with_json(apply->cli, "PUT", url, entry->fields, &reply);
     if (code == CLI_DONE && reply.status >= 300)
         code = cli_problem(apply->cli, &reply);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -205,7 +199,7 @@ int cli_apply_route_remove(const struct apply *apply, const char *id)
 {
     const json_t *route = json_object_get(apply->routes, id);
     char url[CLI_URL_MAX];
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code;
 
     if (!route)
@@ -214,7 +208,6 @@ int cli_apply_route_remove(const struct apply *apply, const char *id)
     code = cli_ask(apply->cli, &(struct cli_request){.method = "DELETE", .path = url}, &reply);
     if (code == CLI_DONE && reply.status >= 300 && reply.status != 404)
         code = cli_problem(apply->cli, &reply);
-    cli_reply_close(&reply);
     if (code == CLI_DONE && json_object_get(route, "deployment"))
         code = cli_apply_site_offline(apply, cli_file_text(route, "host"));
     (void)json_object_del(apply->routes, id);

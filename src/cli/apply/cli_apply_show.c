@@ -30,12 +30,12 @@ static void show_value(FILE *out, const json_t *value)
 static void show_names(FILE *out, json_t *before, json_t *after)
 {
     const char *name, *separator = "";
-    json_t *all = json_object(), *value;
+    json_auto_t *all = json_object();
+    json_t *value;
 
     (void)json_object_update(all, before);
     (void)json_object_update(all, after);
-    json_object_foreach(all, name, value)
-    {
+    json_object_foreach (all, name, value) {
         const json_t *old = json_object_get(before, name);
 
         if (json_equal(old, json_object_get(after, name)))
@@ -45,7 +45,6 @@ static void show_names(FILE *out, json_t *before, json_t *after)
         separator = ", ";
     }
     fputc('\n', out);
-    json_decref(all);
 }
 
 static void show_field(FILE *out, const struct apply_entry *entry, const char *name)
@@ -77,8 +76,7 @@ static void show_files(FILE *out, json_t *files)
     size_t count = 0;
     json_t *sign;
 
-    json_object_foreach(files, path, sign)
-    {
+    json_object_foreach (files, path, sign) {
         if (count++ >= FILES_SHOWN)
             continue;
         fprintf(out, "    %s ", json_string_value(sign));
@@ -102,12 +100,9 @@ static void show_entry(FILE *out, const struct apply_entry *entry)
     fputs(!entry->after && entry->kind == APPLY_SITE ? " (its files are kept)\n" : "\n", out);
     if (!entry->after)
         return;
-    json_object_foreach(entry->after, name, value)
-    {
+    json_object_foreach (entry->after, name, value)
         show_field(out, entry, name);
-    }
-    json_object_foreach(entry->before, name, value)
-    {
+    json_object_foreach (entry->before, name, value) {
         if (!json_object_get(entry->after, name))
             show_field(out, entry, name);
     }

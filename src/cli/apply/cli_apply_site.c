@@ -54,8 +54,7 @@ static int site_list(struct site *site, const char *deployment, json_t *stored)
     int code = deployment[0] ? cli_file_list(&site->client, &prefix, &listing) : CLI_DONE;
     size_t at;
 
-    json_array_foreach(files, at, file)
-    {
+    json_array_foreach (files, at, file) {
         const char *path = cli_file_text(file, "path");
 
         (void)json_object_set(stored, path + strnlen(path, strlen(prefix.path)), file);
@@ -66,7 +65,8 @@ static int site_list(struct site *site, const char *deployment, json_t *stored)
 
 static int site_compare(const struct apply *apply, struct apply_entry *entry, int root)
 {
-    json_t *paths = json_array(), *stored = json_object(), *file;
+    json_auto_t *paths = json_array(), *stored = json_object();
+    json_t *file;
     struct site site;
     int code = site_begin(apply, entry->name, &site);
     const char *path;
@@ -87,12 +87,8 @@ static int site_compare(const struct apply *apply, struct apply_entry *entry, in
             (void)json_object_set_new(entry->files, path, json_string(file ? "~" : "+"));
         (void)json_object_del(stored, path);
     }
-    json_object_foreach(stored, path, file)
-    {
+    json_object_foreach (stored, path, file)
         (void)json_object_set_new(entry->files, path, json_string("-"));
-    }
-    json_decref(paths);
-    json_decref(stored);
     return code;
 }
 

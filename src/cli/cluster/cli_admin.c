@@ -27,7 +27,7 @@ static int admin_list(struct cli *cli, struct cli_request *request, const char *
 /* Says who goes with how much, and who stays. */
 static int leave_consent(struct cli *cli)
 {
-    json_t *self = NULL, *cluster = NULL;
+    json_auto_t *self = NULL, *cluster = NULL;
     int code;
 
     if (!cli_is_asked(cli))
@@ -43,8 +43,6 @@ static int leave_consent(struct cli *cli)
                         CLI_TEXT(self, "name"), CLI_TEXT(json_object_get(self, "store"), "keys"),
                         (long long)cli_integer(json_object_get(cluster, "members"), "active") - 1,
                         CLI_TEXT(cluster, "replicas"));
-    json_decref(self);
-    json_decref(cluster);
     return code;
 }
 
@@ -125,12 +123,13 @@ static void admin_settings(const json_t *body, const char *name, const char *wha
     const json_t *list = json_object_get(body, name), *key;
     size_t at;
 
-    json_array_foreach(list, at, key) printf("%s %s\n", json_string_value(key), what);
+    json_array_foreach (list, at, key)
+        printf("%s %s\n", json_string_value(key), what);
 }
 
 static int admin_configure(struct cli *cli, const struct cli_request *request)
 {
-    json_t *body;
+    json_auto_t *body = NULL;
     int code = cli_answer(cli, request, &body);
 
     admin_settings(body, "applied", "has changed");
@@ -143,7 +142,6 @@ static int admin_configure(struct cli *cli, const struct cli_request *request)
         (void)fprintf(stderr, "problem: %s\n", cli_string(body, "problem"));
         code = code == CLI_DONE ? CLI_PARTIAL : code;
     }
-    json_decref(body);
     return cli_warn_of_shared_port(cli, code);
 }
 
@@ -171,7 +169,7 @@ int cli_curl(struct cli *cli)
                                             : data ? "POST"
                                                    : "GET",
                                   .path = cli->arguments[0]};
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code;
 
     if (request.path[0] != '/' || strlen(request.path) > CLI_URL_MAX - 300)
@@ -186,6 +184,5 @@ int cli_curl(struct cli *cli)
         if (reply.status >= 400)
             code = cli_exit_of_status(reply.status);
     }
-    cli_reply_close(&reply);
     return code;
 }

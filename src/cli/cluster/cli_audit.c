@@ -29,8 +29,7 @@ static int audit_show(json_t *entries)
     json_t *entry;
     size_t at;
 
-    json_array_foreach(entries, at, entry)
-    {
+    json_array_foreach (entries, at, entry) {
         bool has_name = json_string_length(json_object_get(entry, "name")) > 0;
 
         (void)json_object_set_new(entry, "who",
@@ -44,7 +43,8 @@ static int audit_show(json_t *entries)
 int cli_audit(struct cli *cli)
 {
     const char *since = cli->options[OPTION_SINCE];
-    json_t *entries, *page = NULL;
+    json_auto_t *page = NULL;
+    json_t *entries;
     int code;
 
     if (since && strpbrk(since, " :")) { /* not a duration, which the peer reads */
@@ -59,7 +59,6 @@ int cli_audit(struct cli *cli)
     if (code == CLI_DONE)
         code = cli->is_json ? cli_put_json(json_pack("{s:O}", "entries", entries))
                             : audit_show(entries);
-    json_decref(page);
     json_decref(entries);
     return code;
 }

@@ -30,7 +30,8 @@ json_t *cli_census_counted(const struct cli *cli)
 
 json_t *cli_census(const struct cli *cli, unsigned *percent)
 {
-    json_t *counted = cli_census_counted(cli), *one;
+    json_auto_t *counted = cli_census_counted(cli);
+    json_t *one;
     char path[CLI_URL_MAX], next[CLI_NEXT_MAX] = "";
     struct cli_request request = {.method = "POST", .path = path, .is_quiet = true};
     double until = cli_now_s() + (double)cli->timeout_ms / 1000;
@@ -39,15 +40,13 @@ json_t *cli_census(const struct cli *cli, unsigned *percent)
     bool is_good = true;
     size_t at;
 
-    json_array_foreach(json_object_get(counted, "namespaces"), at, one)
-    {
+    json_array_foreach (json_object_get(counted, "namespaces"), at, one) {
         if (cli_integer(one, "keys") > 0)
             (void)json_object_set_new(names, cli_string(one, "namespace"), json_true());
     }
     *percent = counted && !cli_is_true(counted, "truncated") ? 100 : 0;
-    json_decref(counted);
     while (is_good && *percent < 100 && cli_now_s() < until) {
-        struct cli_reply reply;
+        cli_reply_auto reply = {0};
 
         snprintf(path, sizeof(path), "/v1/backup?timeout=2s%s%s", next[0] ? "&after=" : "", next);
         is_good = cli_ask(cli, &request, &reply) == CLI_DONE && reply.status == 200;
@@ -59,7 +58,6 @@ json_t *cli_census(const struct cli *cli, unsigned *percent)
                 *percent = 100;
             snprintf(next, sizeof(next), "%s", reply.next); /* base64url */
         }
-        cli_reply_close(&reply);
     }
     return names;
 }
@@ -76,12 +74,14 @@ static json_t *census_page(const struct cli *cli, const char *ns)
 
 bool cli_census_count(const struct cli *cli, const char *ns, json_t *into)
 {
-    json_t *page = census_page(cli, ns), *items = json_object_get(page, "items"), *item;
+    json_auto_t *page = census_page(cli, ns);
+    json_t *items = json_object_get(page, "items"), *item;
     json_int_t bytes = 0;
     size_t at, count = json_array_size(items);
     char text[32];
 
-    json_array_foreach(items, at, item) bytes += cli_integer(item, "size");
+    json_array_foreach (items, at, item)
+        bytes += cli_integer(item, "size");
     if (into && json_is_string(json_object_get(page, "next"))) {
         snprintf(text, sizeof(text), "%zu+", count);
         (void)json_object_set_new(into, "keys", json_string(text));
@@ -89,18 +89,16 @@ bool cli_census_count(const struct cli *cli, const char *ns, json_t *into)
         (void)json_object_set_new(into, "keys", json_integer((json_int_t)count));
         (void)json_object_set_new(into, "bytes", json_integer(bytes));
     }
-    json_decref(page);
     return count > 0;
 }
 
 bool cli_census_is_empty(const struct cli *cli, const char *ns)
 {
-    json_t *page = census_page(cli, ns), *items = json_object_get(page, "items");
-    bool is_empty = json_is_array(items) && json_array_size(items) == 0 &&
-                    !json_is_string(json_object_get(page, "next"));
+    json_auto_t *page = census_page(cli, ns);
+    json_t *items = json_object_get(page, "items");
 
-    json_decref(page);
-    return is_empty;
+    return json_is_array(items) && json_array_size(items) == 0 &&
+           !json_is_string(json_object_get(page, "next"));
 }
 
 const char *cli_near_name(const char *word, json_t *names, char hint[CLI_HINT_MAX])
@@ -110,8 +108,7 @@ const char *cli_near_name(const char *word, json_t *names, char hint[CLI_HINT_MA
     size_t size = 0;
     json_t *value;
 
-    json_object_foreach(names, name, value)
-    {
+    json_object_foreach (names, name, value) {
         unsigned distance = cli_distance(word, name);
 
         if (distance < best) {
@@ -123,8 +120,7 @@ const char *cli_near_name(const char *word, json_t *names, char hint[CLI_HINT_MA
         snprintf(hint, CLI_HINT_MAX, "did you mean \"%.64s\"?", near);
         return hint;
     }
-    json_object_foreach(names, name, value)
-    {
+    json_object_foreach (names, name, value) {
         if (name[0] != '_' && shown++ < CENSUS_HINT_MAX)
             size += (size_t)snprintf(hint + size, CLI_HINT_MAX - size, "%s%.64s",
                                      size ? ", " : "these namespaces have keys: ", name);
@@ -135,12 +131,12 @@ const char *cli_near_name(const char *word, json_t *names, char hint[CLI_HINT_MA
 const char *cli_near_key(const struct cli *cli, const char *ns, const char *key,
                          char hint[CLI_HINT_MAX])
 {
-    json_t *page = census_page(cli, ns), *names = json_object(), *item;
+    json_auto_t *page = census_page(cli, ns), *names = json_object();
+    json_t *item;
     const char *text = NULL;
     size_t at;
 
-    json_array_foreach(json_object_get(page, "items"), at, item)
-    {
+    json_array_foreach (json_object_get(page, "items"), at, item) {
         const char *name = cli_string(item, "key");
 
         if (name && cli_distance(key, name) <= KEY_NEAR)
@@ -148,8 +144,6 @@ const char *cli_near_key(const struct cli *cli, const char *ns, const char *key,
     }
     if (json_object_size(names) > 0)
         text = cli_near_name(key, names, hint);
-    json_decref(names);
-    json_decref(page);
     return text;
 }
 
@@ -158,14 +152,11 @@ const char *cli_census_hint(const struct cli *cli, const char *ns, long wait_ms,
 {
     struct cli look = *cli;
     unsigned percent;
-    const char *text;
-    json_t *names;
+    json_auto_t *names = NULL;
 
     if (look.timeout_ms > wait_ms)
         look.timeout_ms = wait_ms;
     names = cli_census(&look, &percent);
     (void)json_object_del(names, ns); /* what is deleted is still there for a while */
-    text = cli_near_name(ns, names, hint);
-    json_decref(names);
-    return text;
+    return cli_near_name(ns, names, hint);
 }

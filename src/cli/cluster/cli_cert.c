@@ -22,8 +22,7 @@ static void cert_print_errors(const json_t *certs)
     char name[32];
     size_t at;
 
-    json_array_foreach(certs, at, cert)
-    {
+    json_array_foreach (certs, at, cert) {
         if (!cli_string(cert, "error"))
             continue;
         cli_paint(stdout, "yellow", "warning: ");
@@ -34,7 +33,8 @@ static void cert_print_errors(const json_t *certs)
 
 int cli_cert_list(struct cli *cli)
 {
-    json_t *json, *certs;
+    json_auto_t *json = NULL;
+    json_t *certs;
     int code = cli_get_answer(cli, CERT_PATH, &json);
 
     if (!json)
@@ -45,7 +45,6 @@ int cli_cert_list(struct cli *cli)
                     "there are no certificates; add a route with --https, or run "
                     "`gossamer cert add CHAIN.pem KEY.pem`");
     cert_print_errors(certs);
-    json_decref(json);
     return code;
 }
 
@@ -72,14 +71,13 @@ static bool cert_read(const char *path, struct buffer *text)
 static int cert_take(json_t *body, const char *path, const struct buffer *text,
                      enum cli_pem_kind kind)
 {
-    struct buffer pem = {.max = CERT_FILE_MAX};
+    buffer_auto pem = {.max = CERT_FILE_MAX};
     int count;
 
     count = cli_pem_extract(path, (const char *)text->data, kind, &pem);
     if (count > 0)
         (void)json_object_set_new(body, kind == CLI_PEM_KEY ? "key" : "chain",
                                   json_stringn((const char *)pem.data, pem.size));
-    buffer_close(&pem);
     if (!text->data[0])
         return cli_fail(CLI_USAGE, NULL, "%s is empty", path);
     if (count == 0)
@@ -100,7 +98,7 @@ static int cert_take(json_t *body, const char *path, const struct buffer *text,
 static int cert_body(const struct cli *cli, json_t *body)
 {
     const char *chain = cli->arguments[0], *key = cli->arguments[cli->argument_count - 1];
-    struct buffer text = {.max = CERT_FILE_MAX};
+    buffer_auto text = {.max = CERT_FILE_MAX};
     int code;
 
     code = cert_read(chain, &text) ? cert_take(body, chain, &text, CLI_PEM_CHAIN) : CLI_USAGE;
@@ -110,25 +108,23 @@ static int cert_body(const struct cli *cli, json_t *body)
     }
     if (code == CLI_DONE)
         code = cert_take(body, key, &text, CLI_PEM_KEY);
-    buffer_close(&text);
     return code;
 }
 
 int cli_cert_add(struct cli *cli)
 {
-    json_t *body = json_object(), *json = NULL, *name;
+    json_auto_t *json = NULL;
+    json_t *body = json_object(), *name;
     const struct cli_request request = {.method = "POST", .path = CERT_PATH, .json = body};
     int code = cert_body(cli, body);
     size_t at;
 
     if (code == CLI_DONE)
         code = body ? cli_answer(cli, &request, &json) : cli_out_of_memory();
-    json_array_foreach(json_object_get(json, "names"), at, name)
-    {
+    json_array_foreach (json_object_get(json, "names"), at, name) {
         cli_plain_line(stderr, "stored the certificate for ",
                        slice_of(json_string_value(name), json_string_length(name)));
     }
-    json_decref(json);
     json_decref(body);
     return code;
 }
@@ -181,11 +177,11 @@ static json_t *cert_warning(const json_t *cert)
 
 json_t *cli_cert_warnings(const struct cli *cli)
 {
-    json_t *json = cli_ask_peer(cli, "", CERT_PATH), *warnings = json_array(), *cert;
+    json_auto_t *json = cli_ask_peer(cli, "", CERT_PATH);
+    json_t *warnings = json_array(), *cert;
     size_t at, expired = 0, count;
 
-    json_array_foreach(json_object_get(json, "certificates"), at, cert)
-    {
+    json_array_foreach (json_object_get(json, "certificates"), at, cert) {
         json_t *warning = cert_warning(cert);
 
         if (warning && cli_has_text(cert, "state", "expired"))
@@ -193,7 +189,6 @@ json_t *cli_cert_warnings(const struct cli *cli)
         else if (warning)
             (void)json_array_append_new(warnings, warning);
     }
-    json_decref(json);
     count = json_array_size(warnings);
     if (count <= CERT_WARNINGS_MAX + 1)
         return warnings;

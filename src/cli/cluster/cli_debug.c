@@ -5,13 +5,12 @@ int cli_top(struct cli *cli)
 {
     static const struct cli_column columns[] = {
         {"REQUESTS/S", "rate", true}, {"NAMESPACE", "ns", false}, {"KEY", "key", false}};
-    json_t *json;
+    json_auto_t *json = NULL;
     int code = cli_get_answer(cli, "/v1/debug/hotkeys", &json);
 
     if (json)
         code = cli_list(json_object_get(json, "keys"), COLUMNS(columns),
                         "no key is requested much more often than the others");
-    json_decref(json);
     return code;
 }
 
@@ -24,16 +23,14 @@ static int trace_one(const struct cli *cli, const json_t *traces)
     json_t *trace, *peer;
     size_t at, hop;
 
-    json_array_foreach(traces, at, trace)
-    {
+    json_array_foreach (traces, at, trace) {
         json_t *peers = json_object_get(trace, "peers");
 
         if (strncmp(cli_string(trace, "id"), id, strlen(id)) != 0)
             continue;
         printf("%s %s: ", CLI_TEXT(trace, "method"), CLI_TEXT(trace, "path"));
         printf("%s after %s ms\n", CLI_TEXT(trace, "status"), CLI_TEXT(trace, "ms"));
-        json_array_foreach(peers, hop, peer)
-        {
+        json_array_foreach (peers, hop, peer) {
             char roles[64];
 
             (void)cli_join_strings(json_object_get(peer, "roles"), ", ", roles, sizeof(roles));
@@ -50,7 +47,7 @@ int cli_trace(struct cli *cli)
     static const struct cli_column columns[] = {
         {"AT", "at", false},         {"MS", "ms", true},      {"STATUS", "status", true},
         {"METHOD", "method", false}, {"PATH", "path", false}, {"TRACE", "id", false}};
-    json_t *json;
+    json_auto_t *json = NULL;
     int code = cli_get_answer(cli, "/v1/debug/traces", &json);
 
     if (json && cli->argument_count > 0)
@@ -58,6 +55,5 @@ int cli_trace(struct cli *cli)
     else if (json)
         code = cli_list(json_object_get(json, "traces"), COLUMNS(columns),
                         "there are no recent slow or traced requests");
-    json_decref(json);
     return code;
 }

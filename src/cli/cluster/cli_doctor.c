@@ -38,7 +38,8 @@ static size_t doctor_away(const struct doctor *doctor)
     size_t away = 0, at;
     json_t *member;
 
-    json_array_foreach(doctor->members, at, member) away += doctor_is_away(member);
+    json_array_foreach (doctor->members, at, member)
+        away += doctor_is_away(member);
     return away;
 }
 
@@ -53,8 +54,7 @@ static void doctor_members(const struct doctor *doctor)
     json_t *member;
     size_t at;
 
-    json_array_foreach(doctor->members, at, member)
-    {
+    json_array_foreach (doctor->members, at, member) {
         const char *name = cli_string(member, "name");
 
         if (name && doctor_is_away(member))
@@ -102,13 +102,13 @@ static void doctor_keys(const struct doctor *doctor, const json_t *cluster)
 
 static int doctor_cluster(const struct doctor *doctor)
 {
-    json_t *cluster = NULL, *warning;
+    json_auto_t *cluster = NULL;
+    json_t *warning;
     int code = cli_get_cluster(doctor->cli, &cluster, NULL);
     size_t at;
 
     doctor_keys(doctor, cluster);
-    json_array_foreach(json_object_get(cluster, "warnings"), at, warning)
-    {
+    json_array_foreach (json_object_get(cluster, "warnings"), at, warning) {
         const char *kind = cli_string(warning, "code");
         const char *next = cli_string(warning, "next");
         const char *text = cli_string(warning, "text");
@@ -123,19 +123,18 @@ static int doctor_cluster(const struct doctor *doctor)
                         : "warning",
                     next ? next : "", "%s", text ? text : "");
     }
-    json_decref(cluster);
     return code;
 }
 
 static void doctor_certificates(const struct doctor *doctor)
 {
-    json_t *warnings = cli_cert_warnings(doctor->cli), *warning;
+    json_auto_t *warnings = cli_cert_warnings(doctor->cli);
+    json_t *warning;
     size_t at;
 
-    json_array_foreach(warnings, at, warning)(void)
-        json_object_set_new(warning, "level", json_string("warning"));
+    json_array_foreach (warnings, at, warning)
+        (void)json_object_set_new(warning, "level", json_string("warning"));
     (void)json_array_extend(doctor->findings, warnings);
-    json_decref(warnings);
 }
 
 /* Returns whether SELECT names this namespace with a number from 1 to 15. */
@@ -148,14 +147,14 @@ static bool doctor_is_database(const char *name)
 
 static void doctor_databases(const struct doctor *doctor)
 {
-    json_t *self = cli_ask_peer(doctor->cli, "", "/v1/self");
-    json_t *list = cli_ask_peer(doctor->cli, "", "/v1/namespaces"), *space;
+    json_auto_t *self = cli_ask_peer(doctor->cli, "", "/v1/self");
+    json_auto_t *list = cli_ask_peer(doctor->cli, "", "/v1/namespaces");
+    json_t *space;
     json_t *first = json_object_get(json_object_get(self, "listeners"), "redis");
     char text[32];
     size_t at;
 
-    json_array_foreach(json_object_get(list, "namespaces"), at, space)
-    {
+    json_array_foreach (json_object_get(list, "namespaces"), at, space) {
         const char *name = cli_text(space, "namespace", text);
 
         if ((json_equal(first, json_object_get(space, "namespace")) || doctor_is_database(name)) &&
@@ -169,8 +168,6 @@ static void doctor_databases(const struct doctor *doctor)
                              "clients wait during the move, and it rules out a downgrade)",
                              name, name));
     }
-    json_decref(list);
-    json_decref(self);
 }
 
 /* --- every peer */
@@ -178,7 +175,8 @@ static void doctor_databases(const struct doctor *doctor)
 static void doctor_peers(const struct doctor *doctor)
 {
     struct cli_request request = {.method = "GET", .path = "/metrics", .is_quiet = true};
-    json_t *seen, *peer;
+    json_auto_t *seen = NULL;
+    json_t *peer;
     unsigned silent;
     const char *name;
 
@@ -186,19 +184,16 @@ static void doctor_peers(const struct doctor *doctor)
     if (silent > 0)
         doctor_find(doctor, "warning", CLI_SILENT_HINT,
                     "the machines of %u peers cannot be checked from here", silent);
-    json_object_foreach(seen, name, peer)
-    {
+    json_object_foreach (seen, name, peer) {
         struct cli asked = *doctor->cli;
-        struct cli_reply reply;
+        cli_reply_auto reply = {0};
 
         asked.addresses = cli_string(peer, "at");
         if (cli_ask(&asked, &request, &reply) == CLI_DONE && reply.status == 200 &&
             buffer_append(&reply.body, "", 1))
             doctor_machine(doctor, name, (const char *)reply.body.data);
-        cli_reply_close(&reply);
     }
     doctor_pairs(doctor, seen);
-    json_decref(seen);
 }
 
 /* --- telling */
@@ -210,7 +205,8 @@ static unsigned doctor_count(const json_t *members)
     json_t *member;
     size_t at;
 
-    json_array_foreach(members, at, member) count += !cli_has_text(member, "state", "left");
+    json_array_foreach (members, at, member)
+        count += !cli_has_text(member, "state", "left");
     return count;
 }
 
@@ -220,8 +216,7 @@ static int doctor_tell(const struct doctor *doctor)
     int code = count > 0 ? CLI_FAILURE : CLI_DONE;
     json_t *finding;
 
-    json_array_foreach(doctor->findings, at, finding)
-    {
+    json_array_foreach (doctor->findings, at, finding) {
         const char *level = cli_string(finding, "level");
         char room[CLI_SAY_MAX];
         const char *next = cli_say(cli_string(finding, "next"), room);
@@ -249,7 +244,7 @@ static int doctor_tell(const struct doctor *doctor)
 int cli_doctor(struct cli *cli)
 {
     struct doctor doctor = {.cli = cli, .findings = json_array(), .suggestions = json_array()};
-    json_t *json = NULL;
+    json_auto_t *json = NULL;
     int code = cli_get_json(cli, "/v1/members", &json, NULL);
 
     doctor.members = json_object_get(json, "members");
@@ -266,6 +261,5 @@ int cli_doctor(struct cli *cli)
     }
     json_decref(doctor.findings);
     json_decref(doctor.suggestions);
-    json_decref(json);
     return code;
 }

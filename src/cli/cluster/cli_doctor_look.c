@@ -89,8 +89,7 @@ void doctor_network(const struct doctor *doctor)
     json_t *member;
     size_t at;
 
-    json_array_foreach(doctor->members, at, member)
-    {
+    json_array_foreach (doctor->members, at, member) {
         const char *name = cli_string(member, "name");
         const char *mesh = cli_string(member, "mesh");
         struct sockaddr_storage to;
@@ -119,8 +118,7 @@ static const json_t *pair_view(const json_t *from, const char *to)
     json_t *member, *found = NULL;
     size_t at;
 
-    json_array_foreach(json_object_get(from, "members"), at, member)
-    {
+    json_array_foreach (json_object_get(from, "members"), at, member) {
         const char *name = cli_string(member, "name");
 
         if (name && strcmp(name, to) == 0 && (!found || cli_has_text(member, "state", "alive")))
@@ -174,8 +172,7 @@ static void doctor_ways(const struct doctor *doctor, const json_t *seen, const c
     size_t size = 0;
     json_t *one;
 
-    json_object_foreach((json_t *)(uintptr_t)seen, other, one)
-    {
+    json_object_foreach ((json_t *)(uintptr_t)seen, other, one) {
         if (strcmp(name, other) != 0 && size < sizeof(names) &&
             pair_trouble(pair_view(peer, other)) == trouble)
             size += (size_t)snprintf(names + size, sizeof(names) - size, "%s%s", size ? ", " : "",
@@ -191,8 +188,7 @@ void doctor_pairs(const struct doctor *doctor, const json_t *seen)
     const char *name;
     json_t *peer;
 
-    json_object_foreach((json_t *)(uintptr_t)seen, name, peer)
-    {
+    json_object_foreach ((json_t *)(uintptr_t)seen, name, peer) {
         for (size_t trouble = 0; trouble < PAIR_TROUBLES; trouble++)
             doctor_ways(doctor, seen, name, trouble);
     }
@@ -223,8 +219,7 @@ static bool machine_is_told(const struct doctor *doctor, const char *peer)
     size_t at;
 
     snprintf(begin, sizeof(begin), "the clock of %s is ", peer);
-    json_array_foreach(doctor->findings, at, finding)
-    {
+    json_array_foreach (doctor->findings, at, finding) {
         if (strncmp(cli_string(finding, "text"), begin, strlen(begin)) == 0)
             return true;
     }

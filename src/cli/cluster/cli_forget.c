@@ -32,7 +32,7 @@ static void risk_add(struct forget_risk *risk, const struct row *row)
     uint8_t buffer[KEY_SIZE_MAX];
     char name[CLI_URL_MAX];
     struct writer out = writer_over(name, sizeof(name));
-    json_t *key;
+    json_auto_t *key = NULL;
 
     /* Chunks and idempotency records have a second zero byte after the key. */
     if (size > KEY_SIZE_MAX || txn_is_record(row->ns) ||
@@ -45,7 +45,6 @@ static void risk_add(struct forget_risk *risk, const struct row *row)
     key = json_stringn(name, out.size);
     if (count == 0 || !json_equal(key, json_array_get(risk->keys, count - 1)))
         (void)json_array_append(risk->keys, key);
-    json_decref(key);
 }
 
 /* Reads the degraded partitions from their survivors. It returns false if that fails. */
@@ -58,7 +57,7 @@ static bool risk_list(const struct cli *cli, struct forget_risk *risk)
 
     patient.timeout_ms = 35000;
     while (is_good && !is_last) {
-        struct cli_reply reply;
+        cli_reply_auto reply = {0};
         struct reader in;
         struct row row;
 
@@ -71,14 +70,14 @@ static bool risk_list(const struct cli *cli, struct forget_risk *risk)
         is_last = !reply.next[0];
         is_good &= is_last || strcmp(reply.next, next) != 0;
         snprintf(next, sizeof(next), "%s", reply.next);
-        cli_reply_close(&reply);
     }
     return is_good;
 }
 
 static int risk_find(const struct cli *cli, struct forget_risk *risk)
 {
-    json_t *cluster = NULL, *partitions;
+    json_auto_t *cluster = NULL;
+    json_t *partitions;
     int code = cli_get_cluster(cli, &cluster, NULL);
 
     partitions = json_object_get(cluster, "partitions");
@@ -88,7 +87,6 @@ static int risk_find(const struct cli *cli, struct forget_risk *risk)
     risk->lost = cli_integer(json_object_get(cluster, "keys"), "none");
     if (cli_integer(json_object_get(cluster, "members"), "suspect") > 0 && risk->ownerless > 0)
         risk->lost = -1; /* the copies of suspected peers still count */
-    json_decref(cluster);
     risk->is_listed = code == CLI_DONE && risk_list(cli, risk);
     return code;
 }
@@ -163,10 +161,8 @@ static int forget_report(const struct cli *cli, const struct forget_risk *risk, 
 
     if (cli->is_json)
         return forget_report_json(risk, reply);
-    json_array_foreach(risk->keys, at, key)
-    {
+    json_array_foreach (risk->keys, at, key)
         puts(json_string_value(key));
-    }
     if (fflush(stdout) != 0)
         return cli_unwritten();
     fprintf(stderr, "%s\n", done);
@@ -188,15 +184,15 @@ static int forget_consent(struct cli *cli, const json_t *member)
 {
     const char *id = cli_string(member, "id");
     long long partitions = 0;
-    json_t *ring = NULL, *peer;
+    json_auto_t *ring = NULL;
+    json_t *peer;
     size_t at;
     int code;
 
     if (!cli_is_asked(cli))
         return CLI_DONE;
     code = cli_get_json(cli, "/v1/ring", &ring, NULL);
-    json_array_foreach(json_object_get(ring, "peers"), at, peer)
-    {
+    json_array_foreach (json_object_get(ring, "peers"), at, peer) {
         const char *prefix = cli_string(peer, "id");
 
         if (prefix && id && strncmp(id, prefix, strlen(prefix)) == 0)
@@ -210,7 +206,6 @@ static int forget_consent(struct cli *cli, const json_t *member)
                         CLI_TEXT(member, "name"), CLI_TEXT(member, "state"), partitions,
                         CLI_TEXT(ring, "partitions"),
                         cli->options[OPTION_REVOKE] ? ", and it will never be admitted again" : "");
-    json_decref(ring);
     return code;
 }
 
@@ -231,7 +226,7 @@ static int forget_send(const struct cli *cli, const json_t *member, const struct
     struct cli_request request = {.method = "DELETE", .path = path};
     bool is_expelled = cli->options[OPTION_REVOKE] != NULL;
     const char *id = cli_text(member, "id", text);
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code;
 
     (void)snprintf(path, sizeof(path), "/v1/members/%.64s?confirm=%.64s%s%s", id, id,
@@ -245,7 +240,6 @@ static int forget_send(const struct cli *cli, const json_t *member, const struct
                                         "has the cluster key; rotate that key with `gossamer keys`"
                                       : "forgotten: other peers are taking over its data",
                           &reply);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -253,7 +247,7 @@ int cli_forget(struct cli *cli)
 {
     bool is_dry = cli->options[OPTION_DRY_RUN] != NULL;
     struct forget_risk risk = {.keys = json_array()};
-    json_t *member = NULL;
+    json_auto_t *member = NULL;
     int code = cli_consent_known(cli, is_dry || !cli->options[OPTION_FORCE]);
 
     if (code == CLI_DONE)
@@ -275,7 +269,6 @@ int cli_forget(struct cli *cli)
         if (code == CLI_DONE)
             code = forget_send(cli, member, &risk);
     }
-    json_decref(member);
     json_decref(risk.keys);
     return code;
 }

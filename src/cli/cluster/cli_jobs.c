@@ -67,8 +67,7 @@ static int jobs_table(const json_t *jobs)
     size_t at;
     int code;
 
-    json_array_foreach(jobs, at, job)
-    {
+    json_array_foreach (jobs, at, job) {
         const json_t *partitions = json_object_get(job, "partitions");
         char room[4][32], rate[40], parts[72] = "-";
 
@@ -113,8 +112,9 @@ static int jobs_watch(struct cli *cli)
     size_t lines = 0, at, open;
 
     for (;;) {
-        struct cli_reply reply;
-        json_t *json = NULL, *jobs, *job;
+        cli_reply_auto reply = {0};
+        json_auto_t *json = NULL;
+        json_t *jobs, *job;
         int code = cli_get_json(cli, "/v1/jobs", &json, &reply);
 
         if (code == CLI_DONE && cli->is_json)
@@ -127,9 +127,8 @@ static int jobs_watch(struct cli *cli)
         for (at = 0; at < lines && (job = json_array_get(jobs, at)); at++)
             jobs_bar(job, is_terminal);
         open = 0;
-        json_array_foreach(jobs, at, job) open += jobs_is_open(job);
-        json_decref(json);
-        cli_reply_close(&reply);
+        json_array_foreach (jobs, at, job)
+            open += jobs_is_open(job);
         if (code != CLI_DONE || open == 0 || ferror(stdout))
             return code;
         sleep(is_terminal ? WATCH_TERMINAL_S : WATCH_LINES_S);
@@ -138,8 +137,8 @@ static int jobs_watch(struct cli *cli)
 
 int cli_jobs(struct cli *cli)
 {
-    struct cli_reply reply;
-    json_t *json = NULL;
+    cli_reply_auto reply = {0};
+    json_auto_t *json = NULL;
     int code;
 
     if (cli->options[OPTION_WATCH])
@@ -154,8 +153,6 @@ int cli_jobs(struct cli *cli)
     if (cli_integer(json, "peers_silent") > 0)
         fprintf(stderr, "%lld peers did not respond\n",
                 (long long)cli_integer(json, "peers_silent"));
-    json_decref(json);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -163,9 +160,9 @@ int cli_jobs(struct cli *cli)
 static int jobs_change(struct cli *cli, struct cli_request *request, const char *done)
 {
     char path[CLI_URL_MAX], text[32];
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     const char *state;
-    json_t *job;
+    json_auto_t *job = NULL;
     int code;
 
     if (strlen(cli->arguments[0]) > 100 || strpbrk(cli->arguments[0], "/?#% "))
@@ -180,8 +177,6 @@ static int jobs_change(struct cli *cli, struct cli_request *request, const char 
         code = cli_fail(CLI_CONFLICT, NULL, "the job has already ended (%s)", state);
     else if (code == CLI_DONE)
         code = cli_put_done(cli, &reply, done);
-    json_decref(job);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -239,8 +234,7 @@ static json_t *preview_peer(json_t *peers, const char *text, size_t size)
     json_t *peer;
     size_t at;
 
-    json_array_foreach(peers, at, peer)
-    {
+    json_array_foreach (peers, at, peer) {
         const char *name = cli_string(peer, "peer");
         const char *id = cli_string(peer, "id");
 
@@ -272,26 +266,27 @@ static void preview_take(json_t *peers, const char *change)
 /* With fewer peers than copies nothing moves, and every key has a copy less. */
 static void preview_lost(const struct cli *cli)
 {
-    json_t *ring = cli_ask_peer(cli, "", "/v1/ring"), *peer;
-    json_t *cluster = cli_ask_peer(cli, "", "/v1/cluster");
+    json_auto_t *ring = cli_ask_peer(cli, "", "/v1/ring");
+    json_t *peer;
+    json_auto_t *cluster = cli_ask_peer(cli, "", "/v1/cluster");
     json_t *peers = json_object_get(ring, "peers");
     long long wanted = cli_integer(cluster, "replicas");
     long long before = 0, after = 0;
     size_t at;
 
-    json_array_foreach(peers, at, peer) before += cli_integer(peer, "partitions") > 0;
+    json_array_foreach (peers, at, peer)
+        before += cli_integer(peer, "partitions") > 0;
     for (unsigned i = 0; i < cli->argument_count; i++) {
         preview_take(peers, cli->arguments[i]);
         if (strncmp(cli->arguments[i], "add=", 4) == 0)
             after += strtol(cli->arguments[i] + 4, NULL, 10);
     }
-    json_array_foreach(peers, at, peer) after += cli_integer(peer, "partitions") > 0;
+    json_array_foreach (peers, at, peer)
+        after += cli_integer(peer, "partitions") > 0;
     before = before < wanted ? before : wanted;
     if (after < before)
         printf("every key would have %lld %s instead of %lld: there are not enough other peers\n",
                after, after == 1 ? "copy" : "copies", before);
-    json_decref(cluster);
-    json_decref(ring);
 }
 
 int cli_ring_preview(struct cli *cli)
@@ -301,7 +296,7 @@ int cli_ring_preview(struct cli *cli)
                                                 {"PARTITIONS", "partitions", true},
                                                 {"BYTES", "bytes", true}};
     char path[CLI_URL_MAX] = "/v1/ring/preview?", size[32];
-    json_t *json = NULL;
+    json_auto_t *json = NULL;
     int code;
 
     for (unsigned i = 0; i < cli->argument_count; i++) {
@@ -319,6 +314,5 @@ int cli_ring_preview(struct cli *cli)
                100 * json_number_value(json_object_get(json, "share")));
         preview_lost(cli);
     }
-    json_decref(json);
     return code;
 }

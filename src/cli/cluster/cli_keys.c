@@ -15,13 +15,12 @@ static void keys_name_new(const json_t *before, const json_t *after)
     json_t *key, *old;
     size_t at, i;
 
-    json_array_foreach(json_object_get(after, "keys"), at, key)
-    {
+    json_array_foreach (json_object_get(after, "keys"), at, key) {
         const char *id = cli_string(key, "id");
         bool is_new = id != NULL;
 
-        json_array_foreach(json_object_get(before, "keys"), i, old) is_new &=
-            !json_equal(json_object_get(key, "id"), json_object_get(old, "id"));
+        json_array_foreach (json_object_get(before, "keys"), i, old)
+            is_new &= !json_equal(json_object_get(key, "id"), json_object_get(old, "id"));
         if (is_new)
             fprintf(stderr, "added key %s; to encrypt with it, run `gossamer keys use %s`\n", id,
                     id);
@@ -33,7 +32,7 @@ static void keys_name_new(const json_t *before, const json_t *after)
 static int keys_ask(struct cli *cli, const char *method, const char *path, const json_t *before)
 {
     struct cli_request request = {.method = method, .path = path};
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     json_t *json, *key;
     int code = cli_ask_json(cli, &request, &json, &reply);
     bool is_complete = cli_is_true(json, "complete");
@@ -42,8 +41,9 @@ static int keys_ask(struct cli *cli, const char *method, const char *path, const
     if (code == CLI_DONE && cli->is_json) {
         code = cli_put_body(&reply);
     } else if (code == CLI_DONE) {
-        json_array_foreach(json_object_get(json, "keys"), at, key) printf(
-            "key %s%s\n", CLI_TEXT(key, "id"), cli_is_true(key, "primary") ? "  primary" : "");
+        json_array_foreach (json_object_get(json, "keys"), at, key)
+            printf("key %s%s\n", CLI_TEXT(key, "id"),
+                   cli_is_true(key, "primary") ? "  primary" : "");
         code = cli_table(cli_by_name(json_object_get(json, "members"), "name"),
                          COLUMNS(member_columns));
         if (json_array_size(json_object_get(json, "cells")) > 0)
@@ -58,7 +58,6 @@ static int keys_ask(struct cli *cli, const char *method, const char *path, const
         code = CLI_PARTIAL;
     }
     json_decref(json);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -81,11 +80,9 @@ int cli_keys_list(struct cli *cli)
 
 int cli_keys_add(struct cli *cli)
 {
-    json_t *before = cli->is_json ? NULL : cli_ask_peer(cli, "", "/v1/cluster/keys");
-    int code = keys_ask(cli, "POST", "/v1/cluster/keys", before);
+    json_auto_t *before = cli->is_json ? NULL : cli_ask_peer(cli, "", "/v1/cluster/keys");
 
-    json_decref(before);
-    return code;
+    return keys_ask(cli, "POST", "/v1/cluster/keys", before);
 }
 
 int cli_keys_use(struct cli *cli)
@@ -109,7 +106,8 @@ int cli_invite(struct cli *cli)
 {
     const char *ttl = cli->options[OPTION_TTL], *uses = cli->options[OPTION_USES];
     unsigned long count = 1;
-    json_t *body, *json;
+    json_auto_t *json = NULL;
+    json_t *body;
     int code;
 
     if (uses && !cli_number(uses, 1000000, &count))
@@ -121,7 +119,6 @@ int cli_invite(struct cli *cli)
         &json);
     if (json)
         (void)puts(CLI_TEXT(json, "token"));
-    json_decref(json);
     json_decref(body);
     return code;
 }

@@ -22,7 +22,8 @@ json_t *cli_by_name(json_t *rows, const char *member)
 
     if (!sorted)
         return rows;
-    json_array_foreach(rows, at, row) sorted[at] = json_incref(row);
+    json_array_foreach (rows, at, row)
+        sorted[at] = json_incref(row);
     qsort_r(sorted, count, sizeof(*sorted), peers_order, (void *)(uintptr_t)member);
     for (at = 0; at < count; at++)
         (void)json_array_set_new(rows, at, sorted[at]);
@@ -56,8 +57,7 @@ static const char *peers_name(const json_t *answer)
     json_t *member;
     size_t at;
 
-    json_array_foreach(json_object_get(answer, "members"), at, member)
-    {
+    json_array_foreach (json_object_get(answer, "members"), at, member) {
         if (cli_is_true(member, "self"))
             return cli_string(member, "name");
     }
@@ -81,8 +81,7 @@ static unsigned peers_sharing(const json_t *members, const json_t *member)
     json_t *other;
     size_t at;
 
-    json_array_foreach(members, at, other)
-    {
+    json_array_foreach (members, at, other) {
         count += other != member && cli_has_text(other, "state", "alive") &&
                  json_string_length(json_object_get(other, "http")) > 0 &&
                  json_equal(json_object_get(other, "http"), json_object_get(member, "http")) &&
@@ -93,19 +92,18 @@ static unsigned peers_sharing(const json_t *members, const json_t *member)
 
 int cli_warn_of_shared_port(const struct cli *cli, int code)
 {
-    json_t *json = code == CLI_DONE ? cli_ask_peer(cli, "", "/v1/members") : NULL, *member;
+    json_auto_t *json = code == CLI_DONE ? cli_ask_peer(cli, "", "/v1/members") : NULL;
+    json_t *member;
     const json_t *members = json_object_get(json, "members");
     size_t at;
 
-    json_array_foreach(members, at, member)
-    {
+    json_array_foreach (members, at, member) {
         if (cli_is_true(member, "self") && peers_sharing(members, member) > 0)
             fprintf(stderr,
                     "warning: this changed only one of the machine's %u peers; use "
                     "--addr unix:DIR/peer-N/api.sock for each\n",
                     1 + peers_sharing(members, member));
     }
-    json_decref(json);
     return code;
 }
 
@@ -113,18 +111,18 @@ int cli_warn_of_shared_port(const struct cli *cli, int code)
 static int peers_check_scope(const struct cli *cli, const char *path)
 {
     struct cli_request request = {.method = "GET", .path = path, .is_quiet = true};
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code = CLI_DONE;
 
     if (cli_ask(cli, &request, &reply) == CLI_DONE && reply.status == 403)
         code = cli_problem(cli, &reply);
-    cli_reply_close(&reply);
     return code;
 }
 
 int cli_each_peer(const struct cli *cli, const char *path, json_t **answers, unsigned *silent)
 {
-    json_t *json = NULL, *member;
+    json_auto_t *json = NULL;
+    json_t *member;
     int code = cli_get_json(cli, "/v1/members", &json, NULL);
     size_t at;
 
@@ -134,8 +132,7 @@ int cli_each_peer(const struct cli *cli, const char *path, json_t **answers, uns
         peers_keep(*answers, cli_ask_peer(cli, "", path));
     if (code == CLI_DONE && json_object_size(*answers) == 0)
         code = peers_check_scope(cli, path);
-    json_array_foreach(json_object_get(json, "members"), at, member)
-    {
+    json_array_foreach (json_object_get(json, "members"), at, member) {
         const char *name = cli_string(member, "name");
         const char *http = cli_string(member, "http");
         json_t *answer;
@@ -149,7 +146,6 @@ int cli_each_peer(const struct cli *cli, const char *path, json_t **answers, uns
             peers_keep(*answers, answer);
         *silent += json_object_get(*answers, name) == NULL;
     }
-    json_decref(json);
     return code;
 }
 

@@ -48,7 +48,7 @@ int cli_routes(struct cli *cli)
         {"HEDGE", "hedge", false},
         {"PROXY", "proxy_protocol", true},
         {"REDIRECT", "redirect", false}}; /* from RATE on: -o wide */
-    json_t *json;
+    json_auto_t *json = NULL;
     int code = cli_get_answer(cli, "/v1/routes", &json);
     const json_t *routes = json_object_get(json, "routes");
 
@@ -57,7 +57,6 @@ int cli_routes(struct cli *cli)
         code = cli_list(routes, columns,
                         cli->is_wide ? sizeof(columns) / sizeof(columns[0]) : COLUMNS_USUAL,
                         "there are no routes; add one with `gossamer route add shop.example shop`");
-    json_decref(json);
     return code;
 }
 
@@ -110,8 +109,7 @@ static const json_t *route_named(const json_t *routes, const char *id)
     const json_t *route;
     size_t at;
 
-    json_array_foreach(routes, at, route)
-    {
+    json_array_foreach (routes, at, route) {
         const char *text = cli_string(route, "id");
 
         if (text && strcmp(text, id) == 0)
@@ -205,8 +203,7 @@ static bool route_is_open(const json_t *settings, unsigned long port)
     const json_t *setting = json_object_get(settings, "proxy.tcp_ports"), *item;
     size_t at;
 
-    json_array_foreach(json_object_get(setting, "value"), at, item)
-    {
+    json_array_foreach (json_object_get(setting, "value"), at, item) {
         const char *text = json_string_value(item);
         char *end = NULL;
         unsigned long first = text ? strtoul(text, &end, 10) : 0;
@@ -222,7 +219,7 @@ static void route_warn_port(const struct cli *cli)
 {
     const char *text = cli->options[OPTION_TCP];
     unsigned long port;
-    json_t *json;
+    json_auto_t *json = NULL;
 
     if (!text || !cli_number(text, UINT16_MAX, &port) ||
         cli_get_optional(cli, "/v1/config", CLI_ANY_STATUS, &json) != CLI_DONE)
@@ -231,7 +228,6 @@ static void route_warn_port(const struct cli *cli)
         fprintf(stderr,
                 "warning: this peer will not open port %lu, because it is not in proxy.tcp_ports\n",
                 port);
-    json_decref(json);
 }
 
 static bool route_setting_is_empty(const json_t *config, const char *name)
@@ -244,7 +240,7 @@ static bool route_setting_is_empty(const json_t *config, const char *name)
 
 void cli_route_warn_https(const struct cli *cli)
 {
-    json_t *config;
+    json_auto_t *config = NULL;
 
     if (!cli->options[OPTION_HTTPS] ||
         cli_get_optional(cli, "/v1/config", CLI_ANY_STATUS, &config) != CLI_DONE)
@@ -254,7 +250,6 @@ void cli_route_warn_https(const struct cli *cli)
     if (route_setting_is_empty(config, "acme.directory"))
         fputs("warning: this peer orders no certificate, because acme.directory is not set\n",
               stderr);
-    json_decref(config);
 }
 
 /* The redirect to HTTPS is an option of each route, not of the host. */
@@ -267,8 +262,7 @@ static void route_warn_plain(const struct cli *cli, const json_t *routes, const 
     if (flags[OPTION_TCP] || flags[OPTION_HTTPS] || flags[OPTION_HTTPS_REDIRECT] ||
         flags[OPTION_NO_HTTPS_REDIRECT])
         return;
-    json_array_foreach(routes, at, route)
-    {
+    json_array_foreach (routes, at, route) {
         const char *host = cli_string(route, "host");
 
         if (cli_is_true(route, "https_redirect") && host &&
@@ -287,7 +281,8 @@ static void route_warn(const struct cli *cli)
     const char *service = cli->arguments[cli->argument_count - 1];
     const char *path = cli->options[OPTION_PATH], *policy = cli->options[OPTION_POLICY];
     char url[CLI_URL_MAX];
-    json_t *json, *instances;
+    json_auto_t *json = NULL;
+    json_t *instances;
 
     cli_route_warn_https(cli);
     if (path && strchr(path, '*'))
@@ -304,7 +299,6 @@ static void route_warn(const struct cli *cli)
                 "warning: %s has no instances yet; add one with `gossamer service add %s --port "
                 "8080`\n",
                 service, service);
-    json_decref(json);
 }
 
 static int route_check_arguments(const struct cli *cli)
@@ -329,7 +323,8 @@ int cli_route_add(struct cli *cli)
 {
     char path[CLI_URL_MAX], made[300] = "", done[400];
     struct slice id = route_id(cli, made);
-    json_t *body, *known;
+    json_auto_t *known = NULL;
+    json_t *body;
     const json_t *routes;
     int code = route_check_arguments(cli);
 
@@ -367,7 +362,6 @@ int cli_route_add(struct cli *cli)
         route_warn_port(cli);
     }
     json_decref(body);
-    json_decref(known);
     return code;
 }
 

@@ -60,8 +60,7 @@ static int flag_add_header(json_t *headers, const char *text, bool is_request)
     name = slice_of(text, (size_t)(colon - text));
     value = slice_text(colon + 1 + strspn(colon + 1, " \t"));
     reason = route_header_check(name, value, is_request);
-    json_object_foreach(headers, other, known)
-    {
+    json_object_foreach (headers, other, known) {
         if (service_name_compare(slice_text(other), name) == 0)
             reason = "it appears twice; join the values with commas";
     }
@@ -145,7 +144,7 @@ static int flag_add_users(json_t *users, const char *text)
 {
     size_t before = json_object_size(users);
     struct slice lines, line;
-    struct buffer file = {.max = FILE_MAX};
+    buffer_auto file = {.max = FILE_MAX};
     int code;
 
     if (text[0] != '@')
@@ -155,7 +154,6 @@ static int flag_add_users(json_t *users, const char *text)
     while (code == CLI_DONE && route_line_next(&lines, &line))
         if (line.size > 0 && line.data[0] != '#')
             code = cli_route_user_add(users, line);
-    buffer_close(&file);
     return code == CLI_DONE && json_object_size(users) == before
                ? cli_fail(CLI_USAGE, NULL, "%s has no line of the form USER:PASSWORD", text + 1)
                : code;
@@ -183,13 +181,12 @@ static int flag_read_list(const struct cli *cli, enum cli_option option, json_t 
 
 static int flag_read_file(const char *path, json_t **value)
 {
-    struct buffer file = {.max = FILE_MAX};
+    buffer_auto file = {.max = FILE_MAX};
     bool is_read;
 
     is_read = cli_read_file(path, &file);
     if (is_read)
         *value = json_stringn(file.size > 0 ? (const char *)file.data : "", file.size);
-    buffer_close(&file);
     return is_read ? CLI_DONE : CLI_FAILURE;
 }
 

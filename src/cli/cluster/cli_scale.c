@@ -54,8 +54,7 @@ static unsigned scale_there(const json_t *instances)
     unsigned there = 0;
     size_t at;
 
-    json_array_foreach(instances, at, instance)
-    {
+    json_array_foreach (instances, at, instance) {
         const char *health = cli_string(instance, "health");
 
         there += !cli_is_true(instance, "draining") &&
@@ -90,7 +89,8 @@ static int scale_run(const struct cli *cli, unsigned wanted)
 /* One look. What a peer does not tell changes nothing. */
 static int scale_look(struct cli *cli, const char *path, struct cli_scale *scale)
 {
-    json_t *json = NULL, *load;
+    json_auto_t *json = NULL;
+    json_t *load;
     unsigned instances, wanted;
     int code = cli_get_json(cli, path, &json, NULL);
 
@@ -108,7 +108,6 @@ static int scale_look(struct cli *cli, const char *path, struct cli_scale *scale
         (void)fflush(stdout);
         code = scale_run(cli, wanted);
     }
-    json_decref(json);
     return code;
 }
 

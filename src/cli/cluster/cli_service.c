@@ -18,8 +18,7 @@ static const char *service_why(const json_t *instance, char room[128])
     size_t at;
 
     (void)snprintf(room, 128, "%s", reason ? reason : "");
-    json_array_foreach(json_object_get(instance, "checks"), at, check)
-    {
+    json_array_foreach (json_object_get(instance, "checks"), at, check) {
         if (!room[0] && !cli_has_text(check, "health", "passing"))
             (void)snprintf(room, 128, "%s: %s", CLI_TEXT(check, "id"), CLI_TEXT(check, "output"));
     }
@@ -40,8 +39,7 @@ static void service_rows(const json_t *service, json_t *rows)
     json_t *instance;
     size_t at;
 
-    json_array_foreach(json_object_get(service, "instances"), at, instance)
-    {
+    json_array_foreach (json_object_get(service, "instances"), at, instance) {
         char address[320], tags[128], why[128], room[2][32];
 
         (void)snprintf(address, sizeof(address), "%s:%s", cli_string(instance, "address"),
@@ -65,17 +63,16 @@ static int service_table(const json_t *shown)
         {"ADDRESS", "address", false}, {"STATE", "state", false}, {"LOAD", "load", true},
         {"TAGS", "tags", false},       {"WHY", "why", false}};
     const json_t *services = json_object_get(shown, "services");
-    json_t *rows = json_array(), *service;
+    json_auto_t *rows = json_array();
+    json_t *service;
     size_t at;
-    int code;
 
     service_rows(shown, rows); /* of one */
-    json_array_foreach(services, at, service) service_rows(service, rows);
-    code =
-        cli_list(rows, COLUMNS(columns),
-                 "no services are registered; add one with `gossamer service add web --port 8080`");
-    json_decref(rows);
-    return code;
+    json_array_foreach (services, at, service)
+        service_rows(service, rows);
+    return cli_list(
+        rows, COLUMNS(columns),
+        "no services are registered; add one with `gossamer service add web --port 8080`");
 }
 
 bool cli_is_ascii(const char *text)
@@ -102,8 +99,8 @@ int cli_services(struct cli *cli)
     json_int_t known = -1;
 
     while (code == CLI_DONE) {
-        struct cli_reply reply;
-        json_t *json = NULL;
+        cli_reply_auto reply = {0};
+        json_auto_t *json = NULL;
         json_int_t changed;
 
         code = cli_get_json(cli, path, &json, &reply);
@@ -117,8 +114,6 @@ int cli_services(struct cli *cli)
                 fprintf(stderr, "warning: another cell did not answer, so its instances may be "
                                 "missing or outdated\n");
         }
-        json_decref(json);
-        cli_reply_close(&reply);
         if (!is_watch || ferror(stdout))
             break;
         known = changed;
@@ -137,14 +132,12 @@ static int service_missing(const json_t *services, const char *given)
     size_t at, i, size = 0;
     json_t *service, *instance;
 
-    json_array_foreach(services, at, service)
-    {
+    json_array_foreach (services, at, service) {
         const char *name = cli_string(service, "name");
 
         if (!name || strcmp(name, given) != 0)
             continue;
-        json_array_foreach(json_object_get(service, "instances"), i, instance)
-        {
+        json_array_foreach (json_object_get(service, "instances"), i, instance) {
             if (size < sizeof(hint))
                 size += (size_t)snprintf(hint + size, sizeof(hint) - size, "%s%s",
                                          i ? ", " : "its instances are ", CLI_TEXT(instance, "id"));
@@ -163,10 +156,8 @@ static const char *service_of(const json_t *services, struct slice id, const cha
     size_t at, i;
 
     *is_clear = true;
-    json_array_foreach(services, at, service)
-    {
-        json_array_foreach(json_object_get(service, "instances"), i, instance)
-        {
+    json_array_foreach (services, at, service) {
+        json_array_foreach (json_object_get(service, "instances"), i, instance) {
             const char *text = cli_string(instance, "id");
             const char *home = cli_string(instance, "peer");
             const char *other = cli_string(service, "name");
@@ -187,7 +178,7 @@ static int service_find(const struct cli *cli, const char *what, char path[CLI_U
 {
     const char *given = cli->arguments[0], *mark = strrchr(given, '@');
     struct slice id = slice_of(given, mark ? (size_t)(mark - given) : strlen(given));
-    json_t *json = NULL;
+    json_auto_t *json = NULL;
     int code = cli_get_json(cli, "/v1/services", &json, NULL);
     const json_t *services = json_object_get(json, "services");
     bool is_clear;
@@ -202,7 +193,6 @@ static int service_find(const struct cli *cli, const char *what, char path[CLI_U
     cli_url_add(path, "/", id);
     cli_url_append(path, what);
     cli_url_param(path, "peer", mark ? mark + 1 : NULL);
-    json_decref(json);
     return code;
 }
 
@@ -236,13 +226,13 @@ int cli_service_remove(struct cli *cli)
 /* Tells of peers that do not answer: those of them that run may go on sending. */
 static int service_drained(const struct cli *cli)
 {
-    json_t *json = NULL, *member;
+    json_auto_t *json = NULL;
+    json_t *member;
     char names[200] = "", room[32];
     size_t at, size = 0;
     int code = cli_get_json(cli, "/v1/members", &json, NULL);
 
-    json_array_foreach(json_object_get(json, "members"), at, member)
-    {
+    json_array_foreach (json_object_get(json, "members"), at, member) {
         const char *state = cli_text(member, "state", room);
         bool is_silent = strcmp(state, "dead") == 0 || strcmp(state, "suspect") == 0;
 
@@ -250,7 +240,6 @@ static int service_drained(const struct cli *cli)
             size += (size_t)snprintf(names + size, sizeof(names) - size, "%s%s", size ? ", " : "",
                                      CLI_TEXT(member, "name"));
     }
-    json_decref(json);
     if (code == CLI_DONE && names[0])
         return cli_fail(CLI_PARTIAL, "if a peer is gone for good, run `gossamer forget PEER`",
                         "drained, but these peers did not respond and may still send requests to "
@@ -273,10 +262,9 @@ int cli_service_drain(struct cli *cli)
     (void)snprintf(what, sizeof(what), "/drain?wait=%ldms", wait_ms);
     code = service_find(cli, what, path);
     for (bool is_told = false; code == CLI_DONE && reply.status == 202;) {
-        json_t *json;
+        json_auto_t *json = NULL;
 
         code = cli_ask_json(cli, &request, &json, &reply);
-        json_decref(json);
         cli_reply_close(&reply);
         if (code == CLI_DONE && !is_told)
             cli_service_warn_outage(cli, path, false);
@@ -299,8 +287,8 @@ int cli_service_resume(struct cli *cli)
 {
     char path[CLI_URL_MAX], why[128];
     struct cli_request request = {.method = "DELETE", .path = path};
-    struct cli_reply reply = {0};
-    json_t *instance = NULL;
+    cli_reply_auto reply = {0};
+    json_auto_t *instance = NULL;
     bool is_critical;
     int code =
         cli_service_change(cli, "DELETE", "/maintenance",
@@ -317,8 +305,6 @@ int cli_service_resume(struct cli *cli)
         fprintf(stderr,
                 "warning: the instance is critical, and gets no requests until it is healthy%s%s\n",
                 service_why(instance, why)[0] ? ": " : "", why);
-    json_decref(instance);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -388,7 +374,7 @@ static json_t *service_checks(const struct cli *cli)
 
     for (unsigned i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
         const char *text = cli->options[kinds[i].option];
-        json_t *check = json_object();
+        json_auto_t *check = json_object();
 
         (void)json_object_set_new(check, kinds[i].name,
                                   text && text[0] ? json_string(text) : json_true());
@@ -396,7 +382,6 @@ static json_t *service_checks(const struct cli *cli)
             service_option(cli, check, OPTION_INTERVAL, "interval");
         if (text)
             (void)json_array_append(checks, check);
-        json_decref(check);
     }
     return checks;
 }
@@ -419,13 +404,11 @@ static const json_t *service_looked(const json_t *service, const json_t *added)
     const json_t *instance, *check;
     size_t at, i;
 
-    json_array_foreach(json_object_get(service, "instances"), at, instance)
-    {
+    json_array_foreach (json_object_get(service, "instances"), at, instance) {
         if (!json_equal(json_object_get(instance, "id"), json_object_get(added, "id")) ||
             !json_equal(json_object_get(instance, "peer"), json_object_get(added, "peer")))
             continue;
-        json_array_foreach(json_object_get(instance, "checks"), i, check)
-        {
+        json_array_foreach (json_object_get(instance, "checks"), i, check) {
             if (!cli_has_text(check, "kind", "ttl") &&
                 json_string_length(json_object_get(check, "output")) == 0)
                 return NULL;
@@ -442,8 +425,8 @@ static bool service_is_old(const json_t *added)
     bool is_old = false;
     size_t at;
 
-    json_array_foreach(json_object_get(added, "checks"), at, check) is_old |=
-        json_string_length(json_object_get(check, "output")) > 0;
+    json_array_foreach (json_object_get(added, "checks"), at, check)
+        is_old |= json_string_length(json_object_get(check, "output")) > 0;
     return is_old;
 }
 
@@ -459,7 +442,7 @@ static void service_look(const struct cli *cli, const json_t *added)
         return;
     size = strlen(path);
     for (unsigned i = 0; i < LOOKS_MAX && !is_known; i++) {
-        json_t *service = NULL;
+        json_auto_t *service = NULL;
         int code = cli_get_json(cli, path, &service, NULL);
         const json_t *found = service_looked(service, added);
 
@@ -469,7 +452,6 @@ static void service_look(const struct cli *cli, const json_t *added)
                     service_why(found, why)[0] ? ": " : "", why);
         (void)snprintf(path + size, CLI_URL_MAX - size, "?wait=1s&since=%lld",
                        (long long)cli_integer(service, "changed"));
-        json_decref(service);
         if (code != CLI_DONE)
             return;
     }
@@ -483,7 +465,8 @@ int cli_service_add(struct cli *cli)
     const char *port = cli->options[OPTION_PORT], *id = cli->options[OPTION_ID];
     char path[CLI_URL_MAX], made[300], done[400];
     int code = cli_service_path(cli->arguments[0], path);
-    json_t *body = json_object(), *added = NULL;
+    json_auto_t *added = NULL;
+    json_t *body = json_object();
     const struct cli_request request = {.method = "PUT", .path = path, .json = body};
 
     (void)snprintf(made, sizeof(made), "%s%s%s", cli->arguments[0], port ? "-" : "",
@@ -508,7 +491,6 @@ int cli_service_add(struct cli *cli)
         fprintf(stderr, "%s\n", done);
     if (added && !cli->options[OPTION_NO_WAIT])
         service_look(cli, added);
-    json_decref(added);
     json_decref(body);
     return code;
 }

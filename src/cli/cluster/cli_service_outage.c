@@ -11,15 +11,13 @@ static bool outage_is_served(const json_t *service, const char *tag)
     const json_t *instance, *other;
     size_t at, i;
 
-    json_array_foreach(json_object_get(service, "instances"), at, instance)
-    {
+    json_array_foreach (json_object_get(service, "instances"), at, instance) {
         if (cli_is_true(instance, "draining") || cli_has_text(instance, "health", "critical") ||
             cli_has_text(instance, "weight", "0"))
             continue;
         if (!tag)
             return true;
-        json_array_foreach(json_object_get(instance, "tags"), i, other)
-        {
+        json_array_foreach (json_object_get(instance, "tags"), i, other) {
             if (json_is_string(other) && strcasecmp(json_string_value(other), tag) == 0)
                 return true;
         }
@@ -31,7 +29,8 @@ void cli_service_warn_outage(const struct cli *cli, const char *path, bool only_
 {
     const size_t start = strlen("/v1/services/");
     char service_path[CLI_URL_MAX];
-    json_t *service, *routes = cli_ask_peer(cli, "", "/v1/routes"), *route;
+    json_auto_t *service = NULL, *routes = cli_ask_peer(cli, "", "/v1/routes");
+    json_t *route;
     bool is_routed = false, is_served;
     const char *name;
     size_t at;
@@ -41,8 +40,7 @@ void cli_service_warn_outage(const struct cli *cli, const char *path, bool only_
     service = cli_ask_peer(cli, "", service_path);
     name = cli_string(service, "name");
     is_served = outage_is_served(service, NULL);
-    json_array_foreach(json_object_get(routes, "routes"), at, route)
-    {
+    json_array_foreach (json_object_get(routes, "routes"), at, route) {
         const char *tag = cli_string(route, "writes");
 
         if (!name || strcasecmp(CLI_TEXT(route, "service"), name) != 0)
@@ -57,6 +55,4 @@ void cli_service_warn_outage(const struct cli *cli, const char *path, bool only_
     if (name && !is_served && (is_routed || !only_if_routed))
         fprintf(stderr, "warning: no healthy instance of %s is left to receive requests%s\n", name,
                 is_routed ? ", so its routes are down" : "");
-    json_decref(service);
-    json_decref(routes);
 }

@@ -18,10 +18,8 @@ static bool members_share_names(const json_t *members)
     size_t at, other;
     json_t *member, *one;
 
-    json_array_foreach(members, at, member)
-    {
-        json_array_foreach(members, other, one)
-        {
+    json_array_foreach (members, at, member) {
+        json_array_foreach (members, other, one) {
             if (other < at &&
                 json_equal(json_object_get(member, "name"), json_object_get(one, "name")))
                 return true;
@@ -32,7 +30,8 @@ static bool members_share_names(const json_t *members)
 
 int cli_members(struct cli *cli)
 {
-    json_t *json, *members, *member;
+    json_auto_t *json = NULL;
+    json_t *members, *member;
     int code = cli_get_answer(cli, "/v1/members", &json);
     unsigned skipped = 1;
     size_t at;
@@ -42,16 +41,13 @@ int cli_members(struct cli *cli)
     members = cli_by_name(json_object_get(json, "members"), "name");
     if (cli->is_wide || members_share_names(members))
         skipped = 0;
-    json_array_foreach(members, at, member)
-    {
+    json_array_foreach (members, at, member) {
         const char *id = cli_string(member, "id");
 
         (void)json_object_set_new(member, "short", json_stringn(id ? id : "", id ? ID_SHOWN : 0));
     }
-    code = cli_table(members, peer_columns + skipped,
+    return cli_table(members, peer_columns + skipped,
                      sizeof(peer_columns) / sizeof(peer_columns[0]) - skipped);
-    json_decref(json);
-    return code;
 }
 
 /* "[+]store ok" and "[-]draining" as members of an object. */
@@ -112,7 +108,7 @@ int cli_health(struct cli *cli)
 /* Prints a plain line on a terminal, and the JSON that scripts expect elsewhere. */
 static int version_show(const struct cli *cli, const struct cli_reply *reply)
 {
-    json_t *json = cli_reply_parse(reply);
+    json_auto_t *json = cli_reply_parse(reply);
     const char *version = cli_string(json, "version");
     int code = CLI_DONE;
 
@@ -120,14 +116,13 @@ static int version_show(const struct cli *cli, const struct cli_reply *reply)
         cli_print("peer %s\n", version);
     else
         code = cli_put_body(reply);
-    json_decref(json);
     return code;
 }
 
 int cli_version(struct cli *cli)
 {
     struct cli_request request = {.method = "GET", .path = "/version"};
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code;
 
     if (!cli->is_json)
@@ -136,7 +131,6 @@ int cli_version(struct cli *cli)
     code = cli_ask(cli, &request, &reply);
     if (code == CLI_DONE)
         code = reply.status < 400 ? version_show(cli, &reply) : cli_problem(cli, &reply);
-    cli_reply_close(&reply);
     return cli->is_json ? code : CLI_DONE; /* our own version was shown in any case */
 }
 
@@ -168,7 +162,7 @@ int cli_ring_lookup(struct cli *cli)
     unsigned count = cli->options[OPTION_VERIFY] ? 7 : 5;
     char path[CLI_URL_MAX];
     int code = lookup_path(cli, "/v1/ring/lookup", path);
-    json_t *json = NULL;
+    json_auto_t *json = NULL;
 
     if (code == CLI_DONE)
         code = cli_get_answer(cli, path, &json);
@@ -179,7 +173,6 @@ int cli_ring_lookup(struct cli *cli)
     code = cli_table(json_object_get(json, "owners"), columns, count);
     if (cli->options[OPTION_VERIFY])
         printf("owners agree: %s\n", CLI_TEXT(json, "agree"));
-    json_decref(json);
     return code;
 }
 
@@ -193,7 +186,7 @@ int cli_ring_show(struct cli *cli)
         {"PARTITIONS", "partitions", true},
         {"SHARE", "share", true},
     };
-    json_t *json = NULL;
+    json_auto_t *json = NULL;
     int code = cli_get_answer(cli, "/v1/ring", &json);
 
     if (!json)
@@ -202,27 +195,24 @@ int cli_ring_show(struct cli *cli)
     printf("%s partitions, %s under-replicated, %s without a quorum\n",
            CLI_TEXT(json, "partitions"), CLI_TEXT(json, "under_replicated"),
            CLI_TEXT(json, "unavailable"));
-    json_decref(json);
     return code;
 }
 
 /* Puts names in place of ids, as far as the peer knows them. */
 static void overlay_names(const struct cli *cli, json_t *steps)
 {
-    json_t *known = cli_ask_peer(cli, "", "/v1/members"), *member, *step;
+    json_auto_t *known = cli_ask_peer(cli, "", "/v1/members");
+    json_t *member, *step;
     size_t at, i;
 
-    json_array_foreach(steps, i, step)
-    {
-        json_array_foreach(json_object_get(known, "members"), at, member)
-        {
+    json_array_foreach (steps, i, step) {
+        json_array_foreach (json_object_get(known, "members"), at, member) {
             if (json_equal(json_object_get(member, "id"), json_object_get(step, "id"))) {
                 (void)json_object_set(step, "id", json_object_get(member, "name"));
                 break;
             }
         }
     }
-    json_decref(known);
 }
 
 int cli_overlay_lookup(struct cli *cli)
@@ -234,7 +224,7 @@ int cli_overlay_lookup(struct cli *cli)
     };
     char path[CLI_URL_MAX];
     int code = lookup_path(cli, "/v1/overlay/lookup", path);
-    json_t *json = NULL;
+    json_auto_t *json = NULL;
 
     if (code == CLI_DONE)
         code = cli_get_answer(cli, path, &json);
@@ -242,7 +232,6 @@ int cli_overlay_lookup(struct cli *cli)
         overlay_names(cli, json_object_get(json, "steps"));
         code = cli_table(json_object_get(json, "steps"), COLUMNS(columns));
     }
-    json_decref(json);
     return code;
 }
 
@@ -250,12 +239,11 @@ int cli_events(struct cli *cli)
 {
     static const struct cli_column columns[] = {
         {"AT", "at", false}, {"LEVEL", "level", false}, {"WHAT", "text", false}};
-    json_t *json;
+    json_auto_t *json = NULL;
     int code = cli_get_answer(cli, "/v1/events", &json);
 
     if (json)
         code = cli_table(json_object_get(json, "events"), COLUMNS(columns));
-    json_decref(json);
     return code;
 }
 
@@ -264,12 +252,12 @@ int cli_config_show(struct cli *cli)
 {
     static const struct cli_column columns[] = {
         {"KEY", "key", false}, {"VALUE", "value", false}, {"FROM", "origin", false}};
-    json_t *json = NULL, *rows = json_array(), *setting;
+    json_auto_t *json = NULL, *rows = json_array();
+    json_t *setting;
     int code = cli_get_answer(cli, "/v1/config", &json);
     const char *key;
 
-    json_object_foreach(json_object_get(json, "settings"), key, setting)
-    {
+    json_object_foreach (json_object_get(json, "settings"), key, setting) {
         const json_t *value = json_object_get(setting, "value");
         char *text = json_is_string(value) || json_is_null(value)
                          ? NULL
@@ -283,7 +271,5 @@ int cli_config_show(struct cli *cli)
     }
     if (json)
         code = cli_table(rows, COLUMNS(columns));
-    json_decref(rows);
-    json_decref(json);
     return code;
 }

@@ -16,8 +16,7 @@ static void status_cells(const json_t *json)
 
     if (json_array_size(cells) == 0)
         return;
-    json_array_foreach(cells, at, cell)
-    {
+    json_array_foreach (cells, at, cell) {
         alive += cli_integer(cell, "alive");
         silent += !cli_is_true(cell, "answered");
     }
@@ -66,8 +65,7 @@ static void status_keys(const json_t *json)
     json_t *warning;
     size_t at;
 
-    json_array_foreach(json_object_get(json, "warnings"), at, warning)
-    {
+    json_array_foreach (json_object_get(json, "warnings"), at, warning) {
         if (cli_has_text(warning, "code", "too-few-peers"))
             all = "a copy on each peer that stores data";
         if (cli_has_text(warning, "code", "disk-full"))
@@ -96,8 +94,7 @@ static void status_outages(const json_t *json)
     char text[32];
     size_t at;
 
-    json_array_foreach(json_object_get(json, "outages"), at, outage)
-    {
+    json_array_foreach (json_object_get(json, "outages"), at, outage) {
         const char *name = cli_text(outage, "namespace", text);
         long long reads = cli_integer(outage, "unreadable");
         long long writes = cli_integer(outage, "unwritable");
@@ -164,7 +161,7 @@ static void status_away(const json_t *json)
     if (json_array_size(json_object_get(json, "away")) == 0)
         return;
     printf("down        ");
-    json_array_foreach(json_object_get(json, "away"), at, name)
+    json_array_foreach (json_object_get(json, "away"), at, name)
         printf("%s%s", at ? ", " : "", json_string_value(name));
     if (json_is_object(forgetting))
         printf("; forgetting %s is waiting for %s", CLI_TEXT(forgetting, "peer"),
@@ -177,8 +174,7 @@ static void status_warnings(const json_t *warnings)
     size_t at;
     json_t *warning;
 
-    json_array_foreach(warnings, at, warning)
-    {
+    json_array_foreach (warnings, at, warning) {
         char room[2][32], next[CLI_SAY_MAX];
 
         putchar('\n');
@@ -194,7 +190,8 @@ static void status_warnings(const json_t *warnings)
 /* Lists the configured seeds if some do not respond and the token may read the configuration. */
 static void status_seeds(const struct cli *cli, const json_t *json)
 {
-    json_t *config, *seeds, *seed;
+    json_auto_t *config = NULL;
+    json_t *seeds, *seed;
     size_t at;
 
     if (cli_integer(json, "seeds_silent") == 0)
@@ -202,13 +199,11 @@ static void status_seeds(const struct cli *cli, const json_t *json)
     config = cli_ask_peer(cli, "", "/v1/config");
     seeds = json_object_get(json_object_get(config, "settings"), "mesh.seeds");
     printf("seeds       %s not responding", CLI_TEXT(json, "seeds_silent"));
-    json_array_foreach(json_object_get(seeds, "value"), at, seed)
-    {
+    json_array_foreach (json_object_get(seeds, "value"), at, seed) {
         if (json_is_string(seed))
             printf("%s%s", at ? ", " : "; mesh.seeds is ", json_string_value(seed));
     }
     putchar('\n');
-    json_decref(config);
 }
 
 /* A peer replies with the key counts that it fetched for the previous request, however long ago
@@ -239,26 +234,23 @@ static bool status_is_unavailable(const json_t *json)
 /* Keys that are out of reach are a failure, however the answer is shown. */
 int cli_status(struct cli *cli)
 {
-    struct cli_reply reply;
-    json_t *json;
+    cli_reply_auto reply = {0};
+    json_auto_t *json = NULL;
     int code = cli_get_cluster(cli, &json, &reply);
     bool is_short = status_is_unavailable(json);
 
     if (code == CLI_DONE && cli->is_json) {
         code = cli_put_body(&reply);
     } else if (code == CLI_DONE) {
-        json_t *certificates = cli_cert_warnings(cli);
+        json_auto_t *certificates = cli_cert_warnings(cli);
 
         status_numbers(json);
         status_away(json);
         status_seeds(cli, json);
         status_warnings(json_object_get(json, "warnings"));
         status_warnings(certificates);
-        json_decref(certificates);
         putchar('\n');
         code = cli_members(cli);
     }
-    json_decref(json);
-    cli_reply_close(&reply);
     return code == CLI_DONE && is_short ? CLI_UNAVAILABLE : code;
 }

@@ -12,12 +12,12 @@ static const struct cli_column token_columns[] = {{"ID", "id", false},
 
 int cli_tokens_list(struct cli *cli)
 {
-    json_t *json, *token;
+    json_auto_t *json = NULL;
+    json_t *token;
     size_t at;
     int code = cli_get_answer(cli, "/v1/tokens", &json);
 
-    json_array_foreach(json_object_get(json, "tokens"), at, token)
-    {
+    json_array_foreach (json_object_get(json, "tokens"), at, token) {
         char text[64];
 
         (void)cli_join_strings(json_object_get(token, "scopes"), ",", text, sizeof(text));
@@ -26,7 +26,6 @@ int cli_tokens_list(struct cli *cli)
     if (json)
         code = cli_list(json_object_get(json, "tokens"), COLUMNS(token_columns),
                         "there are no tokens; create one with `gossamer token add ops admin`");
-    json_decref(json);
     return code;
 }
 
@@ -48,11 +47,11 @@ static int token_prefix(const struct cli *cli)
 /* Names need not be unique, which allows rotation but prevents revoking by name. */
 static void token_note_namesakes(const struct cli *cli, const json_t *created)
 {
-    json_t *json = cli_ask_peer(cli, "", "/v1/tokens"), *other;
+    json_auto_t *json = cli_ask_peer(cli, "", "/v1/tokens");
+    json_t *other;
     size_t at;
 
-    json_array_foreach(json_object_get(json, "tokens"), at, other)
-    {
+    json_array_foreach (json_object_get(json, "tokens"), at, other) {
         if (strcmp(CLI_TEXT(other, "name"), cli->arguments[0]) == 0 &&
             !json_equal(json_object_get(other, "id"), json_object_get(created, "id")))
             fprintf(
@@ -60,13 +59,13 @@ static void token_note_namesakes(const struct cli *cli, const json_t *created)
                 "note: token %s has the same name and remains valid; revoke either one by its id\n",
                 CLI_TEXT(other, "id"));
     }
-    json_decref(json);
 }
 
 int cli_tokens_add(struct cli *cli)
 {
     struct cli_request request = {.method = "POST", .path = "/v1/tokens"};
-    json_t *body, *json;
+    json_auto_t *json = NULL;
+    json_t *body;
     int code = token_prefix(cli);
 
     if (code != CLI_DONE)
@@ -87,7 +86,6 @@ int cli_tokens_add(struct cli *cli)
                 cli_string(json, "id"));
         token_note_namesakes(cli, json);
     }
-    json_decref(json);
     json_decref(body);
     return code;
 }
@@ -100,13 +98,13 @@ static bool token_is_id(const char *text)
 /* The id of the only token with a name. CLI_USAGE or so: told already. */
 static int token_find(const struct cli *cli, const char *name, char id[17])
 {
-    json_t *json = NULL, *one;
+    json_auto_t *json = NULL;
+    json_t *one;
     unsigned count = 0;
     int code = cli_get_json(cli, "/v1/tokens", &json, NULL);
     size_t at;
 
-    json_array_foreach(json_object_get(json, "tokens"), at, one)
-    {
+    json_array_foreach (json_object_get(json, "tokens"), at, one) {
         const char *named = cli_string(one, "name");
         const char *its = cli_string(one, "id");
 
@@ -115,7 +113,6 @@ static int token_find(const struct cli *cli, const char *name, char id[17])
             count++;
         }
     }
-    json_decref(json);
     if (code != CLI_DONE || count == 1)
         return code;
     return cli_fail(CLI_USAGE, "`gossamer token list` shows the ids",

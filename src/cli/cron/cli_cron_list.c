@@ -15,7 +15,8 @@ static int list_check_running(const struct cli *cli, const char *name, struct cr
     char path[CLI_URL_MAX], lock_path[CLI_URL_MAX + 16];
     uint64_t token = list_running(job)->token, holder = 0;
     struct cli_reply reply;
-    json_t *lock, *first;
+    json_auto_t *lock = NULL;
+    json_t *first;
     int code = cron_record_path(name, path);
 
     if (code != CLI_DONE)
@@ -25,7 +26,6 @@ static int list_check_running(const struct cli *cli, const char *name, struct cr
     code = cli_get_json(cli, lock_path, &lock, &reply);
     first = json_array_get(json_object_get(lock, "holders"), 0);
     (void)cli_number(CLI_TEXT(first, "token"), UINT64_MAX, &holder);
-    json_decref(lock);
     cli_reply_close(&reply);
     if (code != CLI_DONE || holder == token)
         return code;
@@ -101,8 +101,9 @@ static int list_namespace(const struct cli *cli, const char *what, json_t *rows)
         return cli_fail(CLI_USAGE, NULL, "expected NS[/PREFIX], got \"%s\"", what);
     snprintf(ns, sizeof(ns), "%.*s", (int)size, what);
     do {
-        struct cli_reply reply;
-        json_t *page, *item;
+        cli_reply_auto reply = {0};
+        json_auto_t *page = NULL;
+        json_t *item;
         const char *cursor;
 
         cli_url(path, "/v1/kv/", slice_text(ns));
@@ -110,34 +111,30 @@ static int list_namespace(const struct cli *cli, const char *what, json_t *rows)
                     slice_text(what + size + (what[size] == '/')));
         cli_url_param(path, "next", next[0] ? next : NULL);
         code = cli_get_json(cli, path, &page, &reply);
-        json_array_foreach(json_object_get(page, "items"), i, item)
-        {
+        json_array_foreach (json_object_get(page, "items"), i, item) {
             if (code == CLI_DONE)
                 code = list_add(cli, ns, item, cron_record_now(&reply), rows);
         }
         cursor = cli_string(page, "next");
         snprintf(next, sizeof(next), "%s", cursor ? cursor : "");
-        json_decref(page);
-        cli_reply_close(&reply);
     } while (code == CLI_DONE && next[0]);
     return code;
 }
 
 static int list_all(const struct cli *cli, json_t *rows)
 {
-    json_t *json, *space;
+    json_auto_t *json = NULL;
+    json_t *space;
     int code = cli_get_json(cli, "/v1/namespaces", &json, NULL);
     char text[32];
     size_t i;
 
-    json_array_foreach(json_object_get(json, "namespaces"), i, space)
-    {
+    json_array_foreach (json_object_get(json, "namespaces"), i, space) {
         const char *ns = cli_text(space, "namespace", text);
 
         if (code == CLI_DONE && ns[0] != '_' && cli_has_text(space, "conflict", "strong"))
             code = list_namespace(cli, ns, rows);
     }
-    json_decref(json);
     return code;
 }
 
@@ -164,7 +161,7 @@ int cli_cron_remove(struct cli *cli)
 {
     char path[CLI_URL_MAX];
     struct cli_request request = {.method = "DELETE", .path = path, .if_match = "*"};
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code = cron_record_path(cli->arguments[0], path);
 
     if (code != CLI_DONE)
@@ -177,6 +174,5 @@ int cli_cron_remove(struct cli *cli)
         code = cli_problem(cli, &reply);
     else if (code == CLI_DONE)
         code = cli_put_done(cli, &reply, "removed the job; its runners will exit");
-    cli_reply_close(&reply);
     return code;
 }

@@ -86,7 +86,7 @@ static bool record_run(const json_t *json, struct cron_run *run)
 
 bool cron_record_decode(struct slice text, struct cron_job *job)
 {
-    json_t *json = json_loadb((const char *)text.data, text.size, 0, NULL);
+    json_auto_t *json = json_loadb((const char *)text.data, text.size, 0, NULL);
     const json_t *runs = json_object_get(json, "runs");
     bool is_valid;
 
@@ -102,7 +102,6 @@ bool cron_record_decode(struct slice text, struct cron_job *job)
                json_array_size(runs) <= CRON_RUNS_MAX;
     for (; is_valid && job->run_count < json_array_size(runs); job->run_count++)
         is_valid = record_run(json_array_get(runs, job->run_count), &job->runs[job->run_count]);
-    json_decref(json);
     return is_valid;
 }
 

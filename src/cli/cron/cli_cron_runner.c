@@ -113,7 +113,7 @@ static int cron_interpret(const struct cron_job *job, struct cron_schedule *sche
 static bool cron_read(struct cron *cron)
 {
     const struct cli_request request = {.method = "GET", .path = cron->path, .expected = 404};
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     long status = cron_ask(cron, &request, "", &reply);
     bool exists = status == 200;
 
@@ -127,7 +127,6 @@ static bool cron_read(struct cron *cron)
         cron->exit_code = cli_fail(CLI_NOT_FOUND, NULL, "the job %s was removed", cron->name);
     else if (exists)
         cron->exit_code = cron_interpret(&cron->job, &cron->schedule);
-    cli_reply_close(&reply);
     return status && !cron->exit_code;
 }
 
@@ -135,7 +134,7 @@ static bool cron_read(struct cron *cron)
  * still have been applied: even a 412 can answer a retry whose first attempt succeeded. */
 static bool cron_write(struct cron *cron)
 {
-    json_t *json = cron_record_encode(&cron->job);
+    json_auto_t *json = cron_record_encode(&cron->job);
     char *text = json_dumps(json, JSON_COMPACT);
     const struct cli_request request = {.method = "PUT",
                                         .path = cron->path,
@@ -144,14 +143,12 @@ static bool cron_write(struct cron *cron)
                                         .if_match = cron->etag[0] ? cron->etag : NULL,
                                         .is_new = !cron->etag[0],
                                         .expected = 412};
-    struct cli_reply reply = {0};
+    cli_reply_auto reply = {0};
     bool is_stored = text && cron_ask(cron, &request, RECORD_TTL, &reply) / 100 == 2;
 
     if (is_stored)
         cron->logged = -1;
-    cli_reply_close(&reply);
     free(text);
-    json_decref(json);
     return is_stored;
 }
 
@@ -161,10 +158,9 @@ static bool cron_write(struct cron *cron)
  * namespace is not strong or the API token may not write. */
 static bool cron_probe(struct cron *cron)
 {
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     long status = cron_ask(cron, &(struct cli_request){.method = "DELETE"}, "?token=1", &reply);
 
-    cli_reply_close(&reply);
     return status != 0;
 }
 

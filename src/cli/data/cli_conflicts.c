@@ -19,14 +19,13 @@ static void conflicts_add(json_t *keys, json_t *one)
 /* Adds the keys that the peers remember. Returns whether there can be no others. */
 static bool conflicts_add_remembered(const struct cli *cli, json_t *keys, json_t *peers)
 {
-    json_t *cluster = cli_ask_peer(cli, "", "/v1/cluster"), *peer;
+    json_auto_t *cluster = cli_ask_peer(cli, "", "/v1/cluster");
+    json_t *peer;
     bool is_all =
         cluster && cli_integer(json_object_get(cluster, "partitions"), "unavailable") == 0;
     const char *name;
 
-    json_decref(cluster);
-    json_object_foreach(peers, name, peer)
-    {
+    json_object_foreach (peers, name, peer) {
         const json_t *list = json_object_get(peer, "keys");
 
         for (size_t i = 0; i < json_array_size(list); i++)
@@ -58,32 +57,31 @@ static bool conflicts_search(const struct cli *cli, json_t *keys, const char *wa
 {
     size_t size = strcspn(wanted, "/");
     unsigned percent;
-    json_t *names = cli_census(cli, &percent), *unused;
+    json_auto_t *names = cli_census(cli, &percent);
+    json_t *unused;
     bool is_all = percent == 100;
     const char *ns;
 
-    json_object_foreach(names, ns, unused)
-    {
+    json_object_foreach (names, ns, unused) {
         if (ns[0] != '_' && strncmp(ns, wanted, size) == 0 && !(wanted[size] && ns[size]))
             is_all &=
                 conflicts_list(cli, keys, ns, wanted[size] ? wanted + size + 1 : "") == CLI_DONE;
     }
-    json_decref(names);
     return is_all;
 }
 
 int cli_conflicts(struct cli *cli)
 {
     static const struct cli_column columns[] = {{"KEY", "name", false}, {"SINCE", "since", false}};
-    json_t *all = json_object(), *rows = json_array(), *peers, *one;
+    json_auto_t *all = json_object(), *peers = NULL;
+    json_t *rows = json_array(), *one;
     const char *name, *wanted = cli->argument_count ? cli->arguments[0] : "";
     unsigned silent;
     int code = cli_each_peer(cli, "/v1/debug/conflicts", &peers, &silent);
     bool is_all = code == CLI_DONE &&
                   (conflicts_add_remembered(cli, all, peers) || conflicts_search(cli, all, wanted));
 
-    json_object_foreach(all, name, one)
-    {
+    json_object_foreach (all, name, one) {
         if (strncmp(name, wanted, strlen(wanted)) == 0)
             (void)json_array_append(rows, one);
         if (!cli->is_json)
@@ -102,8 +100,6 @@ int cli_conflicts(struct cli *cli)
     if (code == CLI_DONE && !is_all)
         code = cli_fail(CLI_PARTIAL, "run `gossamer status`",
                         "the list is incomplete, because some keys could not be listed");
-    json_decref(peers);
     json_decref(rows);
-    json_decref(all);
     return code;
 }

@@ -48,10 +48,10 @@ static void crdt_show(const json_t *value)
     size_t i;
 
     if (json_is_array(value)) {
-        json_array_foreach(value, i, item) crdt_show_line(item);
+        json_array_foreach (value, i, item)
+            crdt_show_line(item);
     } else if (json_is_object(value)) {
-        json_object_foreach((json_t *)(uintptr_t)value, field, item)
-        {
+        json_object_foreach ((json_t *)(uintptr_t)value, field, item) {
             printf("%s\t", field);
             crdt_show_line(item);
         }
@@ -75,8 +75,7 @@ static bool crdt_merge(json_t *all, json_t *page)
 
     if (json_is_array(all))
         return json_array_extend(all, page) == 0;
-    json_object_foreach(page, field, item)
-    {
+    json_object_foreach (page, field, item) {
         json_t *known = json_object_get(all, field);
 
         if (crdt_continues(known, item))
@@ -106,12 +105,12 @@ static int crdt_gather(json_t **all, json_t *page)
 static int crdt_pages(struct cli *cli)
 {
     char query[CLI_NEXT_MAX] = "", path[CLI_URL_MAX];
-    json_t *all = NULL;
+    json_auto_t *all = NULL;
     int code;
 
     do {
-        struct cli_reply reply = {0};
-        json_t *page = NULL;
+        cli_reply_auto reply = {0};
+        json_auto_t *page = NULL;
         const char *next;
 
         code = crdt_path(cli, query[0] ? query : NULL, path);
@@ -123,12 +122,9 @@ static int crdt_pages(struct cli *cli)
             crdt_show(json_object_get(page, "value"));
         else if (code == CLI_DONE)
             code = all || next ? crdt_gather(&all, page) : cli_put_body(&reply);
-        json_decref(page);
-        cli_reply_close(&reply);
     } while (code == CLI_DONE && query[0]);
     if (code == CLI_DONE && all)
         code = cli_put_json(json_incref(all));
-    json_decref(all);
     return code;
 }
 
@@ -145,7 +141,7 @@ static int crdt_update(struct cli *cli, json_t *update)
     char path[CLI_URL_MAX];
     const struct cli_request request = {
         .method = "POST", .path = path, .json = update, .context = cli->options[OPTION_CONTEXT]};
-    struct cli_reply reply = {0};
+    cli_reply_auto reply = {0};
     int code = crdt_path(cli, cli->is_json ? "?return=body" : NULL, path);
 
     if (code == CLI_DONE && !update)
@@ -157,7 +153,6 @@ static int crdt_update(struct cli *cli, json_t *update)
     else if (code == CLI_DONE)
         fprintf(stderr, "updated %s (%s)\n", cli->arguments[0],
                 cli_route_peers(cli, &reply, (char[CLI_SAY_MAX]){0}));
-    cli_reply_close(&reply);
     json_decref(update);
     return code;
 }
@@ -227,7 +222,7 @@ int cli_crdt_observe(struct cli *cli)
 int cli_crdt_del(struct cli *cli)
 {
     struct cli_request request = {.method = "DELETE", .context = cli->options[OPTION_CONTEXT]};
-    struct cli_reply reply = {0};
+    cli_reply_auto reply = {0};
     char path[CLI_URL_MAX];
     bool is_missing = false;
     int code = crdt_path(cli, NULL, path);
@@ -240,6 +235,5 @@ int cli_crdt_del(struct cli *cli)
     if (code == CLI_DONE)
         fprintf(stderr, "%s %s (%s)\n", is_missing ? "no such key:" : "deleted", cli->arguments[0],
                 cli_route_peers(cli, &reply, (char[CLI_SAY_MAX]){0}));
-    cli_reply_close(&reply);
     return code;
 }

@@ -103,12 +103,11 @@ void cli_editor_end(const char *path, bool is_stored)
 static bool edit_is_json(struct slice text, json_error_t *error)
 {
     struct slice body = slice_skip_bom(text);
-    json_t *json = json_loadb(body.size ? (const char *)body.data : "", body.size,
-                              JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, error);
-    bool is_good = json != NULL;
+    json_auto_t *json =
+        json_loadb(body.size ? (const char *)body.data : "", body.size,
+                   JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, error);
 
-    json_decref(json);
-    return is_good;
+    return json != NULL;
 }
 
 int cli_editor_check(const struct cli *cli, const char *type, struct slice before,
@@ -150,7 +149,7 @@ int cli_rewrite(const struct cli *cli, const struct cli_request *request, const 
 {
     char path[CLI_URL_MAX + 40], query[40] = "";
     struct cli_request asked = {.method = "HEAD", .path = path, .expected = 404};
-    struct cli_reply old = {0}, reply = {0};
+    cli_reply_auto old = {0}, reply = {0};
     int code = CLI_DONE;
 
     if (etag) {
@@ -175,8 +174,6 @@ int cli_rewrite(const struct cli *cli, const struct cli_request *request, const 
                         cli->arguments[0]);
     else if (code == CLI_DONE)
         code = reply.status >= 400 ? cli_problem(cli, &reply) : cli_put_done(cli, &reply, done);
-    cli_reply_close(&old);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -205,7 +202,7 @@ static int edit_refuse_file(const struct cli *cli)
 {
     char path[CLI_URL_MAX];
     struct cli_request request = {.method = "HEAD", .path = path};
-    struct cli_reply reply = {0};
+    cli_reply_auto reply = {0};
     int code = cli_key_route(cli, "/v1/files/", path);
 
     if (code == CLI_DONE)
@@ -216,7 +213,6 @@ static int edit_refuse_file(const struct cli *cli)
         code = cli_fail(CLI_CONFLICT, "use `gossamer file get` and `gossamer file put`",
                         "%s is a file, and editing would turn it into a plain value",
                         cli->arguments[0]);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -224,8 +220,8 @@ int cli_edit(struct cli *cli)
 {
     char path[CLI_URL_MAX], file[CLI_EDIT_PATH] = "";
     struct cli_request request = {.method = "GET", .path = path, .expected = 404};
-    struct buffer text = {.max = CLI_BODY_MAX};
-    struct cli_reply reply = {0};
+    buffer_auto text = {.max = CLI_BODY_MAX};
+    cli_reply_auto reply = {0};
     int code = cli_key_path(cli, path);
 
     if (code == CLI_DONE)
@@ -246,7 +242,5 @@ int cli_edit(struct cli *cli)
     else if (code == CLI_DONE)
         code = edit_write(cli, path, &reply, &text);
     cli_editor_end(file, code == CLI_DONE);
-    buffer_close(&text);
-    cli_reply_close(&reply);
     return code;
 }

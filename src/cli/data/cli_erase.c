@@ -35,7 +35,8 @@ static int erase_consent(const struct cli *cli)
     const char *text = cli->arguments[0];
     struct slice ns = slice_of(text, strcspn(text, "/"));
     char path[CLI_URL_MAX];
-    json_t *page = NULL, *items;
+    json_auto_t *page = NULL;
+    json_t *items;
     int code;
 
     if (!cli_is_asked(cli))
@@ -50,7 +51,6 @@ static int erase_consent(const struct cli *cli)
                            json_array_size(items),
                            erase_is_all(text) ? ", the whole namespace" : " with the prefix", text,
                            CLI_TEXT(json_array_get(items, 0), "key"));
-    json_decref(page);
     return code;
 }
 
@@ -58,11 +58,9 @@ static int erase_consent(const struct cli *cli)
 static bool erase_cannot_poll(const struct cli *cli)
 {
     struct cli_request request = {.method = "GET", .path = "/v1/jobs", .is_quiet = true};
-    struct cli_reply reply;
-    bool is_forbidden = cli_ask(cli, &request, &reply) == CLI_DONE && reply.status == 403;
+    cli_reply_auto reply = {0};
 
-    cli_reply_close(&reply);
-    return is_forbidden;
+    return cli_ask(cli, &request, &reply) == CLI_DONE && reply.status == 403;
 }
 
 /* Starts the job and returns its first state, or its last if the job cannot be polled. */
@@ -89,7 +87,7 @@ static int erase_begin(const struct cli *cli, json_t **job, struct cli_reply *re
 static int erase_look(const struct cli *cli, json_t **job, struct cli_reply *reply)
 {
     char path[CLI_URL_MAX];
-    json_t *before = *job;
+    json_auto_t *before = *job;
     bool is_same;
     int code;
 
@@ -98,7 +96,6 @@ static int erase_look(const struct cli *cli, json_t **job, struct cli_reply *rep
     cli_reply_close(reply);
     code = cli_get_json(cli, path, job, reply);
     is_same = json_equal(json_object_get(*job, "prefix"), json_object_get(before, "prefix"));
-    json_decref(before);
     if (code == CLI_DONE && is_same)
         return CLI_DONE;
     return cli_fail(CLI_PARTIAL, "run the same command again to continue",
@@ -109,8 +106,8 @@ static int erase_look(const struct cli *cli, json_t **job, struct cli_reply *rep
 int cli_kv_erase(struct cli *cli)
 {
     bool is_terminal = isatty(STDERR_FILENO);
-    struct cli_reply reply = {0};
-    json_t *job = NULL;
+    cli_reply_auto reply = {0};
+    json_auto_t *job = NULL;
     unsigned seconds = 0;
     int code = erase_begin(cli, &job, &reply);
 
@@ -134,7 +131,5 @@ int cli_kv_erase(struct cli *cli)
         code = cli_fail(CLI_PARTIAL, "run the same command again to continue",
                         "the job %s before all keys were deleted",
                         cli_has_text(job, "state", "cancelled") ? "was cancelled" : "failed");
-    json_decref(job);
-    cli_reply_close(&reply);
     return code;
 }

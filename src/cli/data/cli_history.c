@@ -38,8 +38,8 @@ static void history_note_off(const struct cli *cli)
 {
     char ns[200], path[CLI_URL_MAX];
     struct cli_request request = {.method = "GET", .path = path, .is_quiet = true};
-    struct cli_reply reply = {0};
-    json_t *shown = NULL;
+    cli_reply_auto reply = {0};
+    json_auto_t *shown = NULL;
 
     (void)snprintf(ns, sizeof ns, "%.*s", (int)strcspn(cli->arguments[0], "/"), cli->arguments[0]);
     if (cli_space_path(ns, path) == CLI_DONE && cli_ask(cli, &request, &reply) == CLI_DONE &&
@@ -49,8 +49,6 @@ static void history_note_off(const struct cli *cli)
         fprintf(stderr,
                 "note: %s keeps no history; `gossamer namespaces set %s history=7d` turns it on\n",
                 ns, ns);
-    json_decref(shown);
-    cli_reply_close(&reply);
 }
 
 static int history_show(const struct cli *cli, json_t *versions, bool has_more)
@@ -59,8 +57,7 @@ static int history_show(const struct cli *cli, json_t *versions, bool has_more)
     size_t at;
     int code;
 
-    json_array_foreach(versions, at, version)
-    {
+    json_array_foreach (versions, at, version) {
         const char *content = cli_string(version, "content_type");
 
         if (content && strcmp(content, FILE_MANIFEST_TYPE) == 0) { /* its size is the manifest's */
@@ -88,7 +85,8 @@ static int history_show(const struct cli *cli, json_t *versions, bool has_more)
 int cli_history(struct cli *cli)
 {
     unsigned long limit = PAGE_MAX;
-    json_t *versions, *page = NULL, *next;
+    json_auto_t *page = NULL;
+    json_t *versions, *next;
     int code;
 
     if (cli->options[OPTION_LIMIT] &&
@@ -104,7 +102,6 @@ int cli_history(struct cli *cli)
         code = cli->is_json
                    ? cli_put_json(json_pack("{s:O, s:O?}", "versions", versions, "next", next))
                    : history_show(cli, versions, json_is_string(next));
-    json_decref(page);
     json_decref(versions);
     return code;
 }

@@ -81,7 +81,7 @@ static void kv_near(const struct cli *cli)
 int cli_kv_get(struct cli *cli)
 {
     struct cli_request request = {.method = "GET"};
-    struct cli_reply reply = {0};
+    cli_reply_auto reply = {0};
     bool is_past = cli->options[OPTION_AT] || cli->options[OPTION_VERSION];
     int code = cli_time_option(cli);
 
@@ -101,7 +101,6 @@ int cli_kv_get(struct cli *cli)
                 "note: this is the newest of %s concurrent values; to see all of them, run "
                 "`gossamer resolve %s`\n",
                 reply.siblings, cli->arguments[0]);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -138,7 +137,7 @@ bool cli_is_missing(const struct cli *cli)
 
 static int kv_written(const struct cli *cli, struct cli_request *request, const char *done)
 {
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code = kv_ask(cli, request, &reply);
     char text[CLI_URL_MAX], peers[CLI_SAY_MAX];
 
@@ -146,14 +145,13 @@ static int kv_written(const struct cli *cli, struct cli_request *request, const 
                    cli->arguments[0], cli_route_peers(cli, &reply, peers));
     if (code == CLI_DONE)
         code = cli_put_done(cli, &reply, text);
-    cli_reply_close(&reply);
     return code;
 }
 
 /* Several values are writes that did not see each other; a blind one drops them all. */
 static int kv_replace(struct cli *cli, struct cli_request *request)
 {
-    struct cli_reply seen = {0};
+    cli_reply_auto seen = {0};
     unsigned long count = kv_values(cli, &seen);
     int code = CLI_DONE;
 
@@ -172,7 +170,6 @@ static int kv_replace(struct cli *cli, struct cli_request *request)
         code = kv_written(cli, request, "replaced");
     if (code == CLI_DONE && count > 1)
         fprintf(stderr, "warning: this write replaced %lu concurrent values\n", count);
-    cli_reply_close(&seen);
     return code;
 }
 
@@ -215,7 +212,7 @@ int cli_kv_put(struct cli *cli)
     const char *value = cli->argument_count > 1 ? cli->arguments[1] : "-";
     struct cli_request request = {.method = "PUT"};
     char path[CLI_URL_MAX];
-    struct buffer file = {.max = CLI_BODY_MAX};
+    buffer_auto file = {.max = CLI_BODY_MAX};
     int code = cli_key_path(cli, path);
 
     if (code != CLI_DONE)
@@ -224,7 +221,6 @@ int cli_kv_put(struct cli *cli)
     if (code == CLI_DONE && cli->argument_count == 1 && request.body.size == 0)
         fputs("note: the value is empty: no value was given, and standard input was empty\n",
               stderr);
-    buffer_close(&file);
     return code;
 }
 
@@ -283,7 +279,8 @@ static int ls_show(json_t *items, bool is_first)
     size_t at;
     int code;
 
-    json_array_foreach(items, at, item) cli_past(item, "modified");
+    json_array_foreach (items, at, item)
+        cli_past(item, "modified");
     code = is_first ? cli_table(items, columns, 4) : cli_table_more(items, columns, 4);
     (void)fflush(stdout);
     return code;
@@ -298,8 +295,9 @@ static int ls_pages(struct cli *cli, unsigned long limit, unsigned long *count)
 
     do {
         unsigned long left = limit - *count;
-        struct cli_reply reply = {0};
-        json_t *page = NULL, *items;
+        cli_reply_auto reply = {0};
+        json_auto_t *page = NULL;
+        json_t *items;
         const char *text;
 
         code = ls_path(cli, left, has_next ? next : NULL, path);
@@ -314,8 +312,6 @@ static int ls_pages(struct cli *cli, unsigned long limit, unsigned long *count)
         text = cli_string(page, "next");
         has_next = text && *count < limit;
         snprintf(next, sizeof(next), "%s", text ? text : "");
-        json_decref(page);
-        cli_reply_close(&reply);
     } while (code == CLI_DONE && has_next && !cli->is_json && !ferror(stdout));
     if (code == CLI_DONE && next[0] && !ferror(stdout))
         fputs(cli->is_json ? "note: this is one page of results; use its \"next\" field to get the "

@@ -44,15 +44,15 @@ static void lock_learn(struct cli_lock *lock)
 {
     const char *scheme = strncmp(lock->peers[0], "https://", 8) == 0 ? "https://" : "";
     const struct cli_request request = {.method = "GET", .path = "/v1/members"};
-    struct cli_reply reply;
-    json_t *json = NULL, *member;
+    cli_reply_auto reply = {0};
+    json_auto_t *json = NULL;
+    json_t *member;
     size_t i;
 
     if (cli_lock_ask(lock, &request, "", lock->cli->timeout_ms, &reply) == CLI_DONE &&
         reply.status == 200)
         json = cli_reply_parse(&reply);
-    json_array_foreach(json_object_get(json, "members"), i, member)
-    {
+    json_array_foreach (json_object_get(json, "members"), i, member) {
         const char *http = cli_string(member, "http");
         char address[256];
 
@@ -61,8 +61,6 @@ static void lock_learn(struct cli_lock *lock)
             lock_peer_add(lock, address, strlen(address));
         }
     }
-    json_decref(json);
-    cli_reply_close(&reply);
 }
 
 int cli_lock_open(struct cli_lock *lock, const struct cli *cli)
@@ -140,12 +138,11 @@ static bool lock_draw(struct cli_lock *lock)
 
 static bool lock_got(struct cli_lock *lock, const struct cli_reply *reply)
 {
-    json_t *json = cli_reply_parse(reply);
+    json_auto_t *json = cli_reply_parse(reply);
     const char *token = cli_string(json, "token");
 
     snprintf(lock->token, sizeof(lock->token), "%s", token ? token : "");
     atomic_store(&lock->sent, lock->tried);
-    json_decref(json);
     return lock->token[0] != 0;
 }
 
@@ -166,25 +163,23 @@ static int lock_try(struct cli_lock *lock, long wait_ms, bool (*stops)(void),
 /* Says once whom we wait for. */
 static void lock_tell(const struct cli_lock *lock, const struct cli_reply *reply, bool *is_told)
 {
-    json_t *problem = cli_reply_parse(reply);
+    json_auto_t *problem = cli_reply_parse(reply);
     const char *detail = cli_string(problem, "detail");
 
     if (!*is_told)
         fprintf(stderr, "waiting for %s: %s\n", lock->name,
                 detail ? detail : "another client holds it");
     *is_told = true;
-    json_decref(problem);
 }
 
 /* The user has enough: our place must not get the lock. */
 static enum cli_lock_state lock_give_up(struct cli_lock *lock)
 {
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
 
     if (lock_try(lock, 0, NULL, &reply) == CLI_DONE && reply.status == 201 &&
         lock_got(lock, &reply))
         cli_lock_release(lock);
-    cli_reply_close(&reply);
     return LOCK_IS_BUSY;
 }
 
@@ -233,7 +228,7 @@ enum cli_lock_state cli_lock_renew(struct cli_lock *lock)
     const struct cli_request request = {.method = "PUT"};
     long timeout_ms = lock->ttl_ms / 8 < TIMEOUT_MAX_MS ? lock->ttl_ms / 8 : TIMEOUT_MAX_MS;
     enum cli_lock_state state = LOCK_IS_SILENT;
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     char what[64];
     int code;
 
@@ -247,18 +242,16 @@ enum cli_lock_state cli_lock_renew(struct cli_lock *lock)
     } else if (code == CLI_DONE && reply.status != 503) { /* another peer may accept the request */
         lock->peer = (lock->peer + 1) % lock->peer_count;
     }
-    cli_reply_close(&reply);
     return state;
 }
 
 void cli_lock_release(struct cli_lock *lock)
 {
     const struct cli_request request = {.method = "DELETE"};
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     char what[64];
 
     snprintf(what, sizeof(what), "?token=%s", lock->token);
     (void)cli_lock_ask(lock, &request, what, TIMEOUT_MAX_MS, &reply);
-    cli_reply_close(&reply);
     lock->token[0] = 0;
 }

@@ -73,7 +73,7 @@ int cli_lock(struct cli *cli)
 /* One line for each new leader: when it asked, its token, its words. */
 static void observe_tell(const struct cli *cli, const struct cli_reply *reply)
 {
-    json_t *json = cli_reply_parse(reply);
+    json_auto_t *json = cli_reply_parse(reply);
     json_t *leader = json_array_get(json_object_get(json, "holders"), 0);
 
     if (cli->is_json)
@@ -84,7 +84,6 @@ static void observe_tell(const struct cli *cli, const struct cli_reply *reply)
     else
         printf("nobody\n");
     (void)fflush(stdout);
-    json_decref(json);
 }
 
 static int elect_observe(struct cli_lock *lock)
@@ -95,7 +94,7 @@ static int elect_observe(struct cli_lock *lock)
     while (code == CLI_DONE && !locks_stops() && !ferror(stdout)) {
         struct cli_request request = {
             .method = "GET", .stops = locks_stops, .etag = etag[0] ? etag : NULL};
-        struct cli_reply reply;
+        cli_reply_auto reply = {0};
 
         snprintf(what, sizeof(what), "?wait=%dms", etag[0] ? WATCH_MS : 0);
         code = cli_lock_ask(lock, &request, what, WATCH_MS + 5000, &reply);
@@ -108,7 +107,6 @@ static int elect_observe(struct cli_lock *lock)
             (void)nanosleep(&(struct timespec){.tv_sec = 1}, NULL); /* they were there before */
             code = CLI_DONE;
         }
-        cli_reply_close(&reply);
     }
     if (locks_stops())
         return 128 + locks_signal;
@@ -149,8 +147,7 @@ static void locks_add(json_t *rows, const char *name, const json_t *places, cons
     json_t *place;
     size_t i;
 
-    json_array_foreach(places, i, place)
-    {
+    json_array_foreach (places, i, place) {
         json_t *row = json_deep_copy(place);
 
         (void)json_object_set_new(row, "lock", json_string(name));
@@ -163,14 +160,13 @@ static void locks_add(json_t *rows, const char *name, const json_t *places, cons
 static int locks_look(const struct cli *cli, const char *ns, const char *key, json_t *rows)
 {
     char path[CLI_URL_MAX];
-    json_t *json;
+    json_auto_t *json = NULL;
     int code;
 
     cli_url_key(path, "/v1/locks/", slice_text(ns), slice_text(key));
     code = cli_get_optional(cli, path, 409, &json);
     locks_add(rows, key, json_object_get(json, "holders"), "holds");
     locks_add(rows, key, json_object_get(json, "queue"), "waits");
-    json_decref(json);
     return code;
 }
 
@@ -184,7 +180,8 @@ int cli_locks(struct cli *cli)
     const char *what = cli->arguments[0], *slash = strchr(what, '/');
     char ns[80];
     struct cli_pages pages = {.ns = ns, .prefix = slash ? slash + 1 : ""};
-    json_t *item, *rows = json_array();
+    json_auto_t *rows = json_array();
+    json_t *item;
     int code;
 
     snprintf(ns, sizeof(ns), "%.*s", (int)(slash ? slash - what : (int)strlen(what)), what);
@@ -196,6 +193,5 @@ int cli_locks(struct cli *cli)
         code = json_dumpf(rows, stdout, JSON_INDENT(2)) == 0 ? CLI_DONE : cli_unwritten();
     else if (code == CLI_DONE)
         code = cli_list(rows, columns, 5, "no client holds or waits for a lock there");
-    json_decref(rows);
     return code;
 }

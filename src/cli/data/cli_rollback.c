@@ -95,8 +95,7 @@ static void rollback_print_names(const struct rollback *rollback, FILE *to, cons
     long long shown = 0;
     size_t at;
 
-    json_array_foreach(examples, at, example)
-    {
+    json_array_foreach (examples, at, example) {
         const json_t *key = json_object_get(example, "key");
 
         if (!cli_has_text(example, "change", change))
@@ -200,12 +199,11 @@ static int rollback_follow(struct rollback *rollback)
 /* A token that is limited to a prefix may not read jobs, so its request waits for the end. */
 static int rollback_run(struct rollback *rollback)
 {
-    json_t *jobs =
+    json_auto_t *jobs =
         rollback->cli->options[OPTION_KEY] ? NULL : cli_ask_peer(rollback->cli, "", "/v1/jobs");
     int code;
 
     (void)json_object_set_new(rollback->body, "wait", json_boolean(!jobs));
-    json_decref(jobs);
     code = rollback_post(rollback, false);
     if (code == CLI_DONE)
         code = rollback_follow(rollback);

@@ -8,7 +8,7 @@
 /* Reads the values of the key. CLI_DONE with none when there is one value, or none at all. */
 static int siblings_read(struct cli *cli, const char *path, struct cli_siblings *siblings)
 {
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     json_t *value;
     size_t at;
     int code;
@@ -16,8 +16,7 @@ static int siblings_read(struct cli *cli, const char *path, struct cli_siblings 
     code = cli_ask_checked(cli, &(struct cli_request){.method = "GET", .path = path}, &reply);
     if (code == CLI_DONE && reply.status == 300)
         siblings->json = cli_reply_parse(&reply);
-    json_array_foreach(json_object_get(siblings->json, "values"), at, value)
-    {
+    json_array_foreach (json_object_get(siblings->json, "values"), at, value) {
         struct cli_sibling *one = &siblings->items[at];
         const char *data = cli_string(value, "data");
         const char *base64 = cli_string(value, "data_b64");
@@ -42,7 +41,6 @@ static int siblings_read(struct cli *cli, const char *path, struct cli_siblings 
         }
         siblings->count++;
     }
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -104,7 +102,7 @@ static int siblings_merge(struct cli *cli, const char *path, const struct cli_si
 {
     const struct cli_sibling *like = siblings_longest(siblings);
     char file[CLI_EDIT_PATH] = "";
-    struct buffer text = {.max = CLI_BODY_MAX}, shown = {.max = CLI_BODY_MAX};
+    buffer_auto text = {.max = CLI_BODY_MAX}, shown = {.max = CLI_BODY_MAX};
     struct slice merged;
     int code = CLI_DONE;
 
@@ -122,8 +120,6 @@ static int siblings_merge(struct cli *cli, const char *path, const struct cli_si
     if (code == CLI_DONE)
         code = siblings_write(cli, path, siblings, &merged, like);
     cli_editor_end(file, code == CLI_DONE || slice_equal(merged, buffer_slice(&shown)));
-    buffer_close(&shown);
-    buffer_close(&text);
     return code;
 }
 
@@ -132,12 +128,11 @@ static int siblings_replace(struct cli *cli, const char *path, const struct cli_
                             const char *value)
 {
     struct cli_request request;
-    struct buffer file = {.max = CLI_BODY_MAX};
+    buffer_auto file = {.max = CLI_BODY_MAX};
     int code = CLI_FAILURE;
 
     if (cli_value(value, &file, &request))
         code = siblings_write(cli, path, siblings, &request.body, siblings_longest(siblings));
-    buffer_close(&file);
     return code;
 }
 

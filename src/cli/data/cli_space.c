@@ -43,23 +43,21 @@ int cli_space_path(const char *name, char path[CLI_URL_MAX])
 static void space_find(const struct cli *cli, json_t *rows)
 {
     unsigned percent;
-    json_t *names = cli_census(cli, &percent), *row, *value;
+    json_auto_t *names = cli_census(cli, &percent);
+    json_t *row, *value;
     const char *name;
     size_t at;
 
-    json_array_foreach(rows, at, row)
-    {
+    json_array_foreach (rows, at, row) {
         name = cli_string(row, "namespace");
         (void)json_object_del(names, name ? name : "");
     }
-    json_object_foreach(names, name, value)
-    {
+    json_object_foreach (names, name, value) {
         row = json_pack("{s:s}", "namespace", name);
         if (cli_census_count(cli, name, row))
             json_array_append(rows, row);
         json_decref(row);
     }
-    json_decref(names);
     if (percent < 100)
         fprintf(stderr,
                 "note: scanned %u %% of the partitions; a small namespace without settings may be "
@@ -72,8 +70,7 @@ static void space_count(const struct cli *cli, json_t *rows)
     json_t *row;
     size_t at;
 
-    json_array_foreach(rows, at, row)
-    {
+    json_array_foreach (rows, at, row) {
         const char *name = cli_string(row, "namespace");
 
         if (name && strcmp(name, "_default") != 0)
@@ -88,27 +85,26 @@ static void space_count(const struct cli *cli, json_t *rows)
 /* Lists them without the peers' counts, which `-o json` omits or which cannot be had. */
 static int space_list_plain(const struct cli *cli)
 {
-    json_t *json;
+    json_auto_t *json = NULL;
     int code = cli_get_answer(cli, "/v1/namespaces", &json);
 
     if (json) {
         space_count(cli, json_object_get(json, "namespaces"));
         code = cli_table(json_object_get(json, "namespaces"), COLUMNS(space_columns));
     }
-    json_decref(json);
     return code;
 }
 
 static int space_table(const struct cli *cli, const json_t *json)
 {
-    json_t *all = json_object_get(json, "namespaces"), *rows = json_array(), *row;
+    json_auto_t *rows = json_array();
+    json_t *all = json_object_get(json, "namespaces"), *row;
     bool is_all = cli->options[OPTION_ALL] != NULL;
     bool is_truncated = cli_is_true(json, "truncated");
     size_t at;
     int code;
 
-    json_array_foreach(all, at, row)
-    {
+    json_array_foreach (all, at, row) {
         space_note_counting(row);
         if (is_all || json_array_size(json_object_get(row, "set")) > 0 ||
             json_object_get(row, "history_since"))
@@ -130,7 +126,6 @@ static int space_table(const struct cli *cli, const json_t *json)
         fputs(
             "note: a peer has more namespaces than it can count, so some numbers may be too low\n",
             stderr);
-    json_decref(rows);
     return code;
 }
 
@@ -190,8 +185,9 @@ int cli_space_show(struct cli *cli)
 {
     char path[CLI_URL_MAX];
     struct cli_request request = {.method = "GET", .path = path};
-    struct cli_reply reply = {0};
-    json_t *json = NULL, *rows;
+    cli_reply_auto reply = {0};
+    json_auto_t *rows = NULL;
+    json_t *json = NULL;
     int code = cli_space_path(cli->arguments[0], path);
 
     if (code == CLI_DONE)
@@ -202,16 +198,13 @@ int cli_space_show(struct cli *cli)
         code = cli_problem(cli, &reply);
     else if (code == CLI_DONE)
         json = cli_reply_parse(&reply);
-    cli_reply_close(&reply);
     if (code != CLI_DONE || cli->is_json)
         return code == CLI_DONE ? cli_put_json(json) : code;
     space_note_change(json);
     space_note_history(json);
     space_note_counting(json);
     rows = json_pack("[o]", json);
-    code = cli_table(rows, COLUMNS(space_columns) - COLUMNS_COUNTED);
-    json_decref(rows);
-    return code;
+    return cli_table(rows, COLUMNS(space_columns) - COLUMNS_COUNTED);
 }
 
 int cli_space_del(struct cli *cli)
@@ -228,8 +221,7 @@ json_t *cli_space_own(const json_t *shown)
     json_t *own = json_object(), *name;
     size_t at;
 
-    json_array_foreach(json_object_get(shown, "set"), at, name)
-    {
+    json_array_foreach (json_object_get(shown, "set"), at, name) {
         json_t *value = json_object_get(shown, json_string_value(name));
 
         /* a life that is set and has no end is shown as null */
@@ -272,8 +264,7 @@ static void space_merge(json_t *own, json_t *patch)
     const char *name;
     json_t *value;
 
-    json_object_foreach(patch, name, value)
-    {
+    json_object_foreach (patch, name, value) {
         if (!json_is_null(value))
             json_object_set(own, name, value);
         else if (strcmp(name, "history") == 0)
@@ -290,7 +281,7 @@ int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool
 {
     char url[CLI_URL_MAX + 16];
     bool lacks_quorum, is_strong;
-    json_t *shown, *own;
+    json_auto_t *shown = NULL, *own = NULL;
     int code;
 
     (void)snprintf(url, sizeof(url), "%s%s", path, is_forced ? "?force=true" : "");
@@ -303,11 +294,9 @@ int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool
     if (code != CLI_DONE)
         return code;
     own = cli_space_own(shown);
-    json_decref(shown);
     is_strong = cli_has_text(own, "conflict", "strong");
     if (json_is_null(json_object_get(patch, "replicas")) ||
         (is_strong && json_is_null(json_object_get(patch, "conflict")))) {
-        json_decref(own);
         return cli_fail(CLI_USAGE, "specify a value",
                         "`replicas` and `conflict=strong` cannot be reset");
     }
@@ -320,7 +309,6 @@ int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool
         fputs("warning: no majority confirmed this change, so it may undo changes that were made "
               "at unreachable peers\n",
               stderr);
-    json_decref(own);
     return code;
 }
 
@@ -346,7 +334,7 @@ static int space_put(const struct cli *cli, const char *path, json_t *patch,
                      struct cli_reply *reply)
 {
     int code = cli_space_patch(cli, path, patch, false, reply);
-    json_t *problem = cli_reply_parse(reply);
+    json_auto_t *problem = cli_reply_parse(reply);
     const char *hint = cli_string(problem, "hint");
     const char *detail = cli_string(problem, "detail");
 
@@ -359,32 +347,28 @@ static int space_put(const struct cli *cli, const char *path, json_t *patch,
             (void)cli_put_body(reply);
         }
     }
-    json_decref(problem);
     return code == CLI_DONE && reply->status >= 400 ? cli_problem(cli, reply) : code;
 }
 
 /* Returns whether a namespace is `together`, and a patch could change that without naming it. */
 static bool space_may_become_spread(const struct cli *cli, const char *path, const json_t *patch)
 {
-    json_t *shown;
-    bool is_together;
+    json_auto_t *shown = NULL;
 
     if (json_object_get(patch, "placement") ||
         (!json_object_get(patch, "replicas") && !json_object_get(patch, "conflict")))
         return false;
     shown = cli_ask_peer(cli, "", path);
-    is_together = cli_has_text(shown, "placement", "together");
-    json_decref(shown);
-    return is_together;
+    return cli_has_text(shown, "placement", "together");
 }
 
 static int space_send(const struct cli *cli, const char *path, json_t *patch)
 {
     bool was_together = space_may_become_spread(cli, path, patch);
     char done[CLI_SAY_MAX];
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code = space_put(cli, path, patch, &reply);
-    json_t *shown = cli_reply_parse(&reply);
+    json_auto_t *shown = cli_reply_parse(&reply);
 
     snprintf(done, sizeof(done), "changed the settings of %s", cli->arguments[0]);
     if (code == CLI_DONE)
@@ -398,15 +382,13 @@ static int space_send(const struct cli *cli, const char *path, json_t *patch)
                 cli->arguments[0],
                 json_object_get(patch, "conflict") ? ""
                                                    : "; set placement=together to change it back");
-    json_decref(shown);
-    cli_reply_close(&reply);
     return code;
 }
 
 int cli_space_set(struct cli *cli)
 {
     char path[CLI_URL_MAX];
-    json_t *patch = json_object();
+    json_auto_t *patch = json_object();
     int code = cli_space_path(cli->arguments[0], path);
 
     for (unsigned i = 1; code == CLI_DONE && i < cli->argument_count; i++)
@@ -415,6 +397,5 @@ int cli_space_set(struct cli *cli)
                             cli->arguments[i]);
     if (code == CLI_DONE)
         code = space_send(cli, path, patch);
-    json_decref(patch);
     return code;
 }

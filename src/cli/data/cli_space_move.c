@@ -46,8 +46,8 @@ static int move_wait(const struct cli *cli, const char *path, json_t **shown)
 static int move_start(const struct cli *cli, const char *path)
 {
     char url[CLI_URL_MAX + 16];
-    struct cli_reply reply = {0};
-    json_t *patch = json_pack("{s:s}", "placement", cli->arguments[1]);
+    cli_reply_auto reply = {0};
+    json_auto_t *patch = json_pack("{s:s}", "placement", cli->arguments[1]);
     int code = cli_consent_possible(cli);
 
     if (code == CLI_DONE)
@@ -64,8 +64,6 @@ static int move_start(const struct cli *cli, const char *path)
         fputs("note: all `together` namespaces have the same number of replicas; first make the "
               "numbers equal with `gossamer namespaces set NS replicas=N`\n",
               stderr);
-    cli_reply_close(&reply);
-    json_decref(patch);
     return code;
 }
 

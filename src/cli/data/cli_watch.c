@@ -16,7 +16,7 @@ struct watch {
 /* "put  img/7  48213", or the event as it is. */
 static void watch_line(struct watch *watch, const char *line, size_t size)
 {
-    json_t *event = json_loadb(line, size, JSON_ALLOW_NUL, NULL);
+    json_auto_t *event = json_loadb(line, size, JSON_ALLOW_NUL, NULL);
     const char *id = cli_string(event, "id");
 
     watch->is_any |= event != NULL;
@@ -30,7 +30,6 @@ static void watch_line(struct watch *watch, const char *line, size_t size)
     else if (event && json_object_get(event, "reason"))
         fprintf(stderr, "some changes may be missing: list the keys again (%s)\n",
                 cli_string(event, "reason"));
-    json_decref(event);
 }
 
 /* Takes what came; false: no memory. */
@@ -85,7 +84,7 @@ int cli_watch(struct cli *cli)
     int code;
 
     do {
-        struct cli_reply reply;
+        cli_reply_auto reply = {0};
 
         if (watch.is_any) { /* it was there a moment ago */
             if (!is_told)
@@ -108,7 +107,6 @@ int cli_watch(struct cli *cli)
                 code = cli_problem(cli, &reply);
         }
         is_told &= reply.status != 200;
-        cli_reply_close(&reply);
     } while (watch.is_any && !ferror(stdout));
     buffer_close(&watch.line);
     return code;

@@ -7,16 +7,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Reports a finished transfer, and frees `file`. */
+/* Reports a finished transfer. */
 static int file_report(const struct cli *cli, const char *verb, const struct file_name *name,
                        json_t *file)
 {
     if (cli->is_json)
-        return cli_put_json(file);
+        return cli_put_json(json_incref(file));
     fprintf(stderr, "%s %s/", verb, name->bucket);
     cli_plain(stderr, slice_text(name->path), false);
     fprintf(stderr, " (%s bytes)\n", CLI_TEXT(file, "size"));
-    json_decref(file);
     return CLI_DONE;
 }
 
@@ -42,7 +41,7 @@ int cli_file_put(struct cli *cli)
     struct file_client client;
     struct file_name name;
     struct stat about;
-    json_t *file;
+    json_auto_t *file = NULL;
     int fd, code = cli_file_begin(&client, cli, cli->arguments[1], &name);
 
     if (code == CLI_DONE && !is_input && stat(source, &about) == 0 && S_ISDIR(about.st_mode))
@@ -63,7 +62,6 @@ int cli_file_put(struct cli *cli)
         close(fd);
     if (code == CLI_DONE)
         return file_report(cli, "uploaded", &name, file);
-    json_decref(file);
     return code;
 }
 
@@ -118,7 +116,7 @@ int cli_file_get(struct cli *cli)
     bool is_output = strcmp(target, "-") == 0 || strcmp(target, "/dev/stdout") == 0;
     struct file_client client;
     struct file_name name;
-    json_t *file = NULL;
+    json_auto_t *file = NULL;
     int code = cli_file_begin(&client, cli, cli->arguments[0], &name);
 
     if (code != CLI_DONE || (code = cli_time_option(cli)) != CLI_DONE)
@@ -132,7 +130,6 @@ int cli_file_get(struct cli *cli)
                      : get_to(&client, &name, target, &file);
     if (code == CLI_DONE && file && !is_output)
         return file_report(cli, "downloaded", &name, file);
-    json_decref(file);
     return code;
 }
 
@@ -148,7 +145,8 @@ static int ls_visit(void *context, json_t *page)
     static const struct cli_column columns[] = {
         {"PATH", "path", false}, {"SIZE", "size", true}, {"MODIFIED", "modified", false}};
     struct ls_output *output = context;
-    json_t *rows, *row;
+    json_auto_t *rows = NULL;
+    json_t *row;
     int code = CLI_DONE;
     size_t at;
 
@@ -158,11 +156,11 @@ static int ls_visit(void *context, json_t *page)
         return cli_file_collect(json_object_get(output->whole, "files"), page);
     }
     rows = cli_file_rows(page);
-    json_array_foreach(rows, at, row) cli_past(row, "modified");
+    json_array_foreach (rows, at, row)
+        cli_past(row, "modified");
     if (json_array_size(rows) > 0)
         code = (output->count ? cli_table_more : cli_table)(rows, columns, 3);
     output->count += json_array_size(rows);
-    json_decref(rows);
     (void)fflush(stdout);
     return code;
 }

@@ -126,12 +126,11 @@ long cli_file_try(struct file_client *client, const struct cli_request *request,
 bool cli_file_is_missing(struct file_client *client, const struct file_name *name)
 {
     char url[CLI_URL_MAX];
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     long status;
 
     cli_file_url(name, url);
     status = cli_file_try(client, &(struct cli_request){.method = "HEAD", .path = url}, &reply);
-    cli_reply_close(&reply);
     return status == 404;
 }
 
@@ -139,19 +138,16 @@ int cli_file_delete(struct file_client *client, const struct file_name *name)
 {
     char url[CLI_URL_MAX];
     struct cli_request request = {.method = "DELETE", .path = url};
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     unsigned failures = 0;
     CURLcode outcome;
-    int code;
 
     cli_file_url(name, url);
     outcome = client_ask(client, &request, &reply, &failures);
-    code = reply.status == 404 && reply.body.size > 0 &&
+    return reply.status == 404 && reply.body.size > 0 &&
                    memmem(reply.body.data, reply.body.size, "no such file", 12)
                ? CLI_DONE /* an earlier attempt or another client has deleted it */
                : client_check(client, outcome, &reply);
-    cli_reply_close(&reply);
-    return code;
 }
 
 int cli_file_list(struct file_client *client, const struct file_name *prefix,
@@ -162,10 +158,10 @@ int cli_file_list(struct file_client *client, const struct file_name *prefix,
     int code;
 
     do {
-        struct cli_reply reply;
+        cli_reply_auto reply = {0};
         unsigned failures = 0;
         CURLcode outcome;
-        json_t *page;
+        json_auto_t *page = NULL;
 
         cli_file_list_url(prefix, listing->is_recursive, after, url);
         client_select_past(client, url);
@@ -178,8 +174,6 @@ int cli_file_list(struct file_client *client, const struct file_name *prefix,
                        ? listing->visit(listing->context, page)
                        : cli_not_a_peer("the response is not a list of files");
         snprintf(after, sizeof(after), "%s", cli_file_text(page, "next"));
-        json_decref(page);
-        cli_reply_close(&reply);
     } while (code == CLI_DONE && after[0] && !ferror(stdout));
     return code;
 }

@@ -116,7 +116,7 @@ static bool sync_matches_key(struct file_client *client, const struct sync *sync
     struct cli_request request = {
         .method = "GET", .path = path, .accept = FILE_MANIFEST_TYPE ", */*"};
     struct file_name name = sync->folder;
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     bool is_read;
     MD5_CTX md5;
 
@@ -132,7 +132,6 @@ static bool sync_matches_key(struct file_client *client, const struct sync *sync
         (void)MD5Data(reply.body.data, reply.body.size, remote);
         is_read = is_read && cli_file_md5(fd, 0, size, &md5);
     }
-    cli_reply_close(&reply);
     return is_read && strcmp(MD5End(&md5, local), remote) == 0;
 }
 
@@ -174,7 +173,7 @@ static int sync_upload(struct file_client *client, void *context, const json_t *
     const char *invalid =
         sync_is_special(sync, path) ? NOT_REGULAR : cli_file_name_append(&name, path);
     int fd = invalid ? -1 : cli_file_open(sync->root, path), code = CLI_DONE;
-    json_t *file = NULL;
+    json_auto_t *file = NULL;
 
     if (fd < 0)
         return sync_skip(sync, path, invalid ? invalid : strerror(errno));
@@ -183,7 +182,6 @@ static int sync_upload(struct file_client *client, void *context, const json_t *
     else
         code = sync_note(sync, sync->copied, path,
                          sync->is_dry ? CLI_DONE : cli_file_upload(client, &name, fd, &file));
-    json_decref(file);
     close(fd);
     return code;
 }
@@ -197,7 +195,7 @@ static int sync_save(struct sync *sync, const char *path, const json_t *listed)
     const struct cli *cli = sync->client.cli;
     struct cli plain = *cli;
     struct stat about;
-    json_t *file;
+    json_auto_t *file = NULL;
 
     if (parent < 0)
         return sync_skip(sync, path, strerror(errno));
@@ -215,7 +213,6 @@ static int sync_save(struct sync *sync, const char *path, const json_t *listed)
     sync->client.cli = cli;
     if (code == CLI_DONE && strcmp(cli_file_text(file, "etag"), cli_file_text(listed, "etag")) == 0)
         (void)utimensat(parent, base, times, AT_SYMLINK_NOFOLLOW);
-    json_decref(file);
     close(parent);
     if (code == CLI_FAILURE || code == CLI_USAGE || code == CLI_NOT_FOUND || code == CLI_CONFLICT)
         return sync_skip(sync, path, "the download failed");
@@ -289,8 +286,7 @@ static int sync_plan_deletes(struct sync *sync)
     json_t *destination = sync->is_download ? sync->local : sync->remote;
     const char *path;
 
-    json_object_foreach(destination, path, value)
-    {
+    json_object_foreach (destination, path, value) {
         if (json_object_get(source, path) || sync_is_special(sync, path))
             continue;
         if (slice_has_prefix(slice_text(cli_file_text(value, "path")), slice_text(CRON_PREFIX))) {
@@ -318,8 +314,7 @@ static int sync_visit(void *context, json_t *page)
     size_t at, size = strlen(sync->folder.path);
     json_t *file;
 
-    json_array_foreach(json_object_get(page, "files"), at, file)
-    {
+    json_array_foreach (json_object_get(page, "files"), at, file) {
         const char *path = cli_file_text(file, "path");
 
         /* S3 clients represent a folder as an empty file whose name ends with a slash. */

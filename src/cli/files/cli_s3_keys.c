@@ -61,7 +61,7 @@ int cli_s3_key_list(struct cli *cli)
                                                 {"BUCKET", "bucket", false},
                                                 {"READ-ONLY", "read_only", false},
                                                 {"CREATED", "created", false}};
-    json_t *json;
+    json_auto_t *json = NULL;
     int code = cli_get_answer(cli, "/v1/s3/keys", &json);
 
     if (json)
@@ -69,7 +69,6 @@ int cli_s3_key_list(struct cli *cli)
                         "there are no access keys; create one with `gossamer s3 key add NAME`");
     if (cli_is_true(json, "truncated"))
         code = cli_fail(CLI_PARTIAL, NULL, "there are more access keys than the peer can list");
-    json_decref(json);
     return code;
 }
 

@@ -72,7 +72,7 @@ static int deploy_begin(struct site *site, struct site_marker *marker)
 static int deploy_check_ttl(struct site *site, const char *id)
 {
     char url[CLI_URL_MAX];
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code;
 
     snprintf(url, sizeof(url), "/v1/kv/" SITE_BUCKET "/%s/%s?consistency=quorum", site->host, id);
@@ -81,7 +81,6 @@ static int deploy_check_ttl(struct site *site, const char *id)
     if (code == CLI_DONE && reply.expires[0])
         code = cli_fail(CLI_CONFLICT, "run `gossamer namespaces set " SITE_BUCKET " ttl=none`",
                         "the bucket " SITE_BUCKET " has a ttl, so the site would expire");
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -126,7 +125,7 @@ int cli_site_publish(const struct cli *cli, const char *folder, const char *host
     int root = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC), code;
     struct site_marker marker = {0};
     struct site site;
-    json_t *paths;
+    json_auto_t *paths = NULL;
 
     if (root < 0)
         return cli_fail(CLI_FAILURE, cli->command->example, "cannot open the directory %s: %s",
@@ -143,7 +142,6 @@ int cli_site_publish(const struct cli *cli, const char *folder, const char *host
         code = deploy_run(&site, root, paths, &marker);
     if (code == CLI_DONE)
         cli_route_warn_https(cli);
-    json_decref(paths);
     json_decref(site.options);
     json_decref(marker.json);
     json_decref(site.route);
@@ -241,7 +239,8 @@ static int list_sites(const struct cli *cli)
 {
     static const struct cli_column columns[] = {{"HOST", "host", false},
                                                 {"DEPLOYMENT", "deployment", false}};
-    json_t *json = NULL, *rows = json_array(), *route;
+    json_auto_t *json = NULL;
+    json_t *rows = json_array(), *route;
     struct file_listing listing = {
         .is_bucket_optional = true, .visit = list_offline, .context = rows};
     struct file_client client;
@@ -249,8 +248,7 @@ static int list_sites(const struct cli *cli)
     int code = cli_get_json(cli, "/v1/routes", &json, NULL);
     size_t at;
 
-    json_array_foreach(json_object_get(json, "routes"), at, route)
-    {
+    json_array_foreach (json_object_get(json, "routes"), at, route) {
         if (cli_has_text(route, "service", SITE_SERVICE))
             (void)json_array_append_new(rows, json_pack("{s:s, s:O?}", "host",
                                                         cli_file_text(route, "host"), "deployment",
@@ -267,7 +265,6 @@ static int list_sites(const struct cli *cli)
                 : cli_list(rows, COLUMNS(columns),
                            "there are no sites; publish one with `gossamer site deploy DIR HOST`");
     json_decref(rows);
-    json_decref(json);
     return code;
 }
 
@@ -335,12 +332,10 @@ int cli_site_ls(struct cli *cli)
 static int remove_run(struct site *site)
 {
     const struct cli *cli = site->client.cli;
-    json_t *found = json_array(), *folders = json_array();
+    json_auto_t *found = json_array(), *folders = json_array();
     int code = cli_site_deployments(site, found, folders);
     bool exists = site->route || json_array_size(found) + json_array_size(folders) > 0;
 
-    json_decref(found);
-    json_decref(folders);
     if (code == CLI_DONE)
         code = exists ? cli_consent_known(cli, false) : site_missing(site);
     if (code == CLI_DONE)

@@ -13,7 +13,7 @@ int cli_site_inventory_write(struct site *site, const char *id, const json_t *pa
     struct cli_request request = {.method = "PUT",
                                   .type = "application/octet-stream",
                                   .body = slice_of(entries, count * ENTRY_SIZE)};
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code;
 
     if (!entries)
@@ -22,7 +22,6 @@ int cli_site_inventory_write(struct site *site, const char *id, const json_t *pa
         bytes_store_u64(entries + i * ENTRY_SIZE,
                         site_path_hash(slice_text(json_string_value(json_array_get(paths, i)))));
     code = cli_site_ask(site, cli_site_name(site, id, SITE_INVENTORY), request, &reply, 0);
-    cli_reply_close(&reply);
     free(entries);
     return code;
 }

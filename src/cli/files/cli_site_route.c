@@ -14,37 +14,33 @@ static int route_send(struct site *site, const char *method, const char *id, con
 {
     char url[CLI_URL_MAX];
     struct cli_request request = {.method = method, .path = url};
-    struct cli_reply reply;
-    int code;
+    cli_reply_auto reply = {0};
 
     cli_url(url, "/v1/routes/", slice_text(id));
     if (body) {
         request.body = slice_text(body);
         request.type = "application/json";
     }
-    code = cli_file_ask(&site->client, &request, &reply, body ? 0 : 404);
-    cli_reply_close(&reply);
-    return code;
+    return cli_file_ask(&site->client, &request, &reply, body ? 0 : 404);
 }
 
 int cli_site_route_read(struct site *site, bool must_be_free)
 {
     char id[sizeof(ROUTE_ID_PREFIX) + SITE_HOST_MAX];
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code = cli_file_ask(
         &site->client, &(struct cli_request){.method = "GET", .path = "/v1/routes"}, &reply, 0);
-    json_t *json = cli_reply_parse(&reply), *route;
+    json_auto_t *json = cli_reply_parse(&reply);
+    json_t *route;
     size_t at;
 
-    cli_reply_close(&reply);
     json_decref(site->route);
     site->route = NULL;
     site->is_id_taken = false;
     snprintf(id, sizeof(id), ROUTE_ID_PREFIX "%s", site->host);
     if (code == CLI_DONE && !json_is_array(json_object_get(json, "routes")))
         code = cli_not_a_peer("the response is not a list of routes");
-    json_array_foreach(json_object_get(json, "routes"), at, route)
-    {
+    json_array_foreach (json_object_get(json, "routes"), at, route) {
         bool is_same = strcmp(cli_file_text(route, "host"), site->host) == 0 &&
                        strcmp(cli_file_text(route, "path"), "/") == 0;
 
@@ -57,7 +53,6 @@ int cli_site_route_read(struct site *site, bool must_be_free)
                             "the route %s to the service %s is in the way of this site",
                             cli_file_text(route, "id"), cli_file_text(route, "service"));
     }
-    json_decref(json);
     return code;
 }
 
@@ -69,14 +64,13 @@ const char *cli_site_live(const struct site *site)
 /* Leaves `id` empty if no switch is recorded. */
 static int route_read_latest(struct site *site, char id[SITE_ID_SIZE + 1])
 {
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code = cli_site_ask(site, cli_site_name(site, SITE_LATEST, ""),
                             (struct cli_request){.method = "GET"}, &reply, 404);
 
     id[0] = 0;
     if (reply.status == 200 && site_is_id(buffer_slice(&reply.body)))
         snprintf(id, SITE_ID_SIZE + 1, "%.*s", (int)SITE_ID_SIZE, (const char *)reply.body.data);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -149,19 +143,18 @@ static bool route_apply_options(const struct site *site, json_t *route)
 static int route_read_recorded(struct site *site, json_t **route)
 {
     char latest[SITE_ID_SIZE + 1];
-    json_t *rows = json_array(), *row, *found = NULL;
+    json_auto_t *rows = json_array();
+    json_t *row, *found = NULL;
     int code = route_read_latest(site, latest);
     size_t at;
 
     if (code == CLI_DONE)
         code = cli_site_deployments(site, rows, NULL);
-    json_array_foreach(rows, at, row)
-    {
+    json_array_foreach (rows, at, row) {
         if (!found || strcmp(cli_file_text(row, "id"), latest) == 0)
             found = json_object_get(row, "route");
     }
     *route = json_incref(found);
-    json_decref(rows);
     return code;
 }
 
@@ -169,11 +162,10 @@ static int route_read_recorded(struct site *site, json_t **route)
  * so that a protected site never returns without its access rules. */
 static int route_make(struct site *site, const char *deployment, json_t **route)
 {
-    json_t *fields = json_incref(site->fields ? site->fields : site->route);
+    json_auto_t *fields = json_incref(site->fields ? site->fields : site->route);
     int code = fields ? CLI_DONE : route_read_recorded(site, &fields);
 
     *route = fields ? json_copy(fields) : json_pack("{s:s}", "host", site->host);
-    json_decref(fields);
     (void)json_object_del(*route, "id");
     if (code == CLI_DONE && (!route_apply_options(site, *route) ||
                              json_object_set_new(*route, "deployment", json_string(deployment))))
@@ -195,26 +187,24 @@ static int route_put(struct site *site, const json_t *route)
 
 static int route_write_deployment(struct site *site, const char *deployment)
 {
-    json_t *route;
+    json_auto_t *route = NULL;
     int code = route_make(site, deployment, &route);
 
     if (code == CLI_DONE)
         code = route_put(site, route);
-    json_decref(route);
     return code;
 }
 
 /* Finds the remaining deployment that was switched to last. `id` is empty if there is none. */
 static int route_find_newest(struct site *site, char id[SITE_ID_SIZE + 1])
 {
-    json_t *rows = json_array();
+    json_auto_t *rows = json_array();
     int code = cli_site_deployments(site, rows, NULL);
     size_t at = 0;
 
     while (strcmp(cli_file_text(json_array_get(rows, at), "state"), SITE_UPLOADING) == 0)
         at++;
     snprintf(id, SITE_ID_SIZE + 1, "%s", cli_file_text(json_array_get(rows, at), "id"));
-    json_decref(rows);
     return code;
 }
 

@@ -32,7 +32,7 @@ int cli_site_ask(struct site *site, struct file_name name, struct cli_request re
 
 int cli_site_marker_read(struct site *site, const char *id, struct site_marker *marker)
 {
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code = cli_site_ask(site, cli_site_name(site, id, ""),
                             (struct cli_request){.method = "GET"}, &reply, 404);
 
@@ -45,7 +45,6 @@ int cli_site_marker_read(struct site *site, const char *id, struct site_marker *
             code = cli_fail(CLI_FAILURE, "delete it with `gossamer file rm`",
                             SITE_BUCKET "/%s/%s does not describe a deployment", site->host, id);
     }
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -57,7 +56,7 @@ int cli_site_marker_write(struct site *site, struct site_marker *marker, const c
                                   .if_match = marker->etag[0] ? marker->etag : NULL,
                                   .is_new = !marker->etag[0]};
     bool was_complete = marker->etag[0] && !cli_has_text(marker->json, "state", SITE_UPLOADING);
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     char *body = NULL;
     uint32_t nonce;
     int code;
@@ -77,7 +76,6 @@ int cli_site_marker_write(struct site *site, struct site_marker *marker, const c
         code = CLI_CONFLICT;
     else if (reply.status != 507)
         snprintf(marker->etag, sizeof(marker->etag), "%s", reply.etag);
-    cli_reply_close(&reply);
     free(body);
     return code;
 }
@@ -110,7 +108,7 @@ static int store_visit(void *context, json_t *page)
 {
     const struct store_listing *listing = context;
     size_t prefix = strlen(listing->site->host) + 1;
-    json_t *entries = cli_file_rows(page);
+    json_auto_t *entries = cli_file_rows(page);
     int code = CLI_DONE;
 
     for (size_t i = 0; code == CLI_DONE && i < json_array_size(entries); i++) {
@@ -124,7 +122,6 @@ static int store_visit(void *context, json_t *page)
         else if (listing->folders)
             (void)json_array_append_new(listing->folders, json_stringn(id, SITE_ID_SIZE));
     }
-    json_decref(entries);
     return code;
 }
 
@@ -163,12 +160,11 @@ static int store_sweep(struct site *site, const char *id)
 
 int cli_site_discard(struct site *site, const char *id, const char *etag)
 {
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code = cli_site_ask(site, cli_site_name(site, id, ""),
                             (struct cli_request){.method = "DELETE", .if_match = etag}, &reply,
                             CLI_FILE_412_OR(404));
 
-    cli_reply_close(&reply);
     return code == CLI_DONE ? store_sweep(site, id) : code;
 }
 
@@ -192,7 +188,7 @@ static const json_t *store_find(const json_t *rows, const char *id)
  * its marker, so the conditional delete spares it. */
 int cli_site_prune(struct site *site, bool is_all)
 {
-    json_t *rows = json_array(), *folders = json_array();
+    json_auto_t *rows = json_array(), *folders = json_array();
     int code = cli_site_deployments(site, rows, folders);
     struct file_name latest = cli_site_name(site, SITE_LATEST, "");
     const char *previous;
@@ -216,7 +212,5 @@ int cli_site_prune(struct site *site, bool is_all)
             code = store_sweep(site, json_string_value(json_array_get(folders, i)));
     if (code == CLI_DONE && is_all && !cli_file_is_missing(&site->client, &latest))
         code = cli_file_delete(&site->client, &latest);
-    json_decref(rows);
-    json_decref(folders);
     return code;
 }

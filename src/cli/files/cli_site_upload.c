@@ -37,13 +37,13 @@ static int scan_add(const struct site *site, const char *path, bool is_regular, 
 
 int cli_site_scan(const struct site *site, int root, json_t *paths)
 {
-    json_t *found = json_object(), *is_regular;
+    json_auto_t *found = json_object();
+    json_t *is_regular;
     int code = cli_file_walk(root, found);
     size_t hidden = 0;
     const char *path;
 
-    json_object_foreach(found, path, is_regular)
-    {
+    json_object_foreach (found, path, is_regular) {
         if (scan_is_hidden(path))
             hidden++;
         else if (code == CLI_DONE)
@@ -55,7 +55,6 @@ int cli_site_scan(const struct site *site, int root, json_t *paths)
         fprintf(stderr, "skipped %zu hidden file%s\n", hidden, hidden == 1 ? "" : "s");
     if (code == CLI_DONE && !json_object_get(found, "index.html"))
         fputs("warning: the folder has no index.html, so the site has no home page\n", stderr);
-    json_decref(found);
     return code;
 }
 
@@ -97,13 +96,10 @@ static bool upload_compress(int from, int to)
 
 static int upload_store(struct file_client *client, struct file_name name, const char *path, int fd)
 {
-    json_t *file;
-    int code;
+    json_auto_t *file = NULL;
 
     (void)cli_file_name_append(&name, path); /* scan_add has checked it */
-    code = cli_file_upload(client, &name, fd, &file);
-    json_decref(file);
-    return code;
+    return cli_file_upload(client, &name, fd, &file);
 }
 
 /* A variant that saves less than a tenth is not stored. */

@@ -142,8 +142,7 @@ static int export_header(struct export *export)
     json_t *number;
 
     fputs(cli_builtins[BUILTIN_KEY], stdout);
-    json_object_foreach(export->fields, name, number)
-    {
+    json_object_foreach (export->fields, name, number) {
         bool is_ambiguous = !name[0] || cli_builtin_named(slice_text(name)) < BUILTIN_COUNT ||
                             slice_has_prefix(slice_text(name), slice_text(CLI_FIELD_PREFIX));
         char *title;
@@ -298,7 +297,7 @@ static int export_finish(void *context)
 static int export_check_token(const struct cli *cli, const char *ns)
 {
     char path[CLI_URL_MAX];
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code;
 
     cli_url(path, "/v1/kv/", slice_text(ns));
@@ -308,7 +307,6 @@ static int export_check_token(const struct cli *cli, const char *ns)
         code = cli_fail(CLI_PARTIAL, "use a token that may read the whole namespace",
                         "the token is limited to a prefix, so the export contains only the keys "
                         "with that prefix");
-    cli_reply_close(&reply);
     return code;
 }
 

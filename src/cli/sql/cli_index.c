@@ -25,8 +25,7 @@ static const json_t *index_find(const struct cli *cli, const json_t *json)
     json_t *index;
     size_t at;
 
-    json_array_foreach(json_object_get(json, "indexes"), at, index)
-    {
+    json_array_foreach (json_object_get(json, "indexes"), at, index) {
         if (strcmp(CLI_TEXT(index, "ns"), cli->arguments[0]) == 0 &&
             strcasecmp(CLI_TEXT(index, "field"), field) == 0)
             return index;
@@ -79,11 +78,11 @@ static int index_wait(const struct cli *cli, json_t **json, struct cli_reply *re
 static void index_check_names(const struct cli *cli)
 {
     const char *ns = cli->arguments[0], *field = cli->arguments[1];
-    json_t *request =
+    json_auto_t *request =
         json_pack("{so}", "sql", json_sprintf("EXPLAIN SELECT \"%s\" FROM \"%s\"", field, ns));
     char *body = strchr(field, '"') ? NULL : json_dumps(request, JSON_COMPACT), space[32];
-    struct cli_reply reply = {0};
-    json_t *answer = NULL;
+    cli_reply_auto reply = {0};
+    json_auto_t *answer = NULL;
     const char *detail;
 
     if (body &&
@@ -107,17 +106,14 @@ static void index_check_names(const struct cli *cli)
         }
         fputc('\n', stderr);
     }
-    json_decref(answer);
-    cli_reply_close(&reply);
     free(body);
-    json_decref(request);
 }
 
 int cli_index_add(struct cli *cli)
 {
     char path[CLI_URL_MAX];
-    struct cli_reply reply = {0};
-    json_t *json = NULL;
+    cli_reply_auto reply = {0};
+    json_auto_t *json = NULL;
     int code = index_path(cli, path);
 
     if (code == CLI_DONE)
@@ -132,8 +128,6 @@ int cli_index_add(struct cli *cli)
                             index_is_ready(index_find(cli, json))
                                 ? "the index is ready"
                                 : "building the index; `gossamer index ls` shows the progress");
-    json_decref(json);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -143,20 +137,17 @@ int cli_index_list(struct cli *cli)
                                                 {"FIELD", "field", false},
                                                 {"STATE", "state", false},
                                                 {"PROGRESS", "percent", true}};
-    json_t *json = NULL, *index;
+    json_auto_t *json = NULL;
+    json_t *index;
     int code = cli_get_answer(cli, "/v1/indexes", &json);
     size_t at;
 
     if (!json)
         return code;
-    json_array_foreach(json_object_get(json, "indexes"), at, index)
-    {
+    json_array_foreach (json_object_get(json, "indexes"), at, index)
         (void)json_object_set_new(index, "percent", json_sprintf("%d %%", index_percent(index)));
-    }
-    code = cli_list(json_object_get(json, "indexes"), COLUMNS(columns),
+    return cli_list(json_object_get(json, "indexes"), COLUMNS(columns),
                     "there are no indexes; create one with `gossamer index add NS FIELD`");
-    json_decref(json);
-    return code;
 }
 
 int cli_index_remove(struct cli *cli)

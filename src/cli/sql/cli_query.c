@@ -144,13 +144,12 @@ static void query_show_place(const struct query_stream *stream, const char *deta
 static int query_problem(const struct query_stream *stream, const struct cli *cli,
                          const struct cli_reply *reply)
 {
-    json_t *problem = cli_reply_parse(reply);
+    json_auto_t *problem = cli_reply_parse(reply);
     const char *detail = cli_string(problem, "detail");
     int code = cli_problem(cli, reply);
 
     if (detail)
         query_show_place(stream, detail);
-    json_decref(problem);
     return code;
 }
 
@@ -196,7 +195,7 @@ static int query_array(struct query_stream *stream, struct slice array, bool is_
 static int query_line(struct query_stream *stream, struct slice line)
 {
     struct jsonscan scan;
-    json_t *json;
+    json_auto_t *json = NULL;
 
     if (line.size == 0)
         return CLI_DONE;
@@ -214,7 +213,6 @@ static int query_line(struct query_stream *stream, struct slice line)
         stream->last = json_incref(json);
     else if (json_object_get(json, "progress"))
         query_progress(stream, json_number_value(json_object_get(json, "progress")));
-    json_decref(json);
     return CLI_DONE;
 }
 
@@ -252,8 +250,7 @@ static int query_finish(const struct query_stream *stream)
                         (int)strcspn(first, ",;"), first);
     code = stream->query->finish(stream->query->taker);
     (void)fflush(stdout);
-    json_array_foreach(json_object_get(stream->last, "warnings"), at, warning)
-    {
+    json_array_foreach (json_object_get(stream->last, "warnings"), at, warning) {
         if (stream->query->ignored && json_is_string(warning) &&
             strstr(json_string_value(warning), stream->query->ignored))
             continue;
@@ -322,7 +319,7 @@ int cli_query_run(const struct cli *cli, const struct cli_query *query)
                                   .take = query_take,
                                   .taker = &stream,
                                   .stops = query_stops};
-    struct cli_reply reply = {0};
+    cli_reply_auto reply = {0};
     struct buffer body = {.max = CLI_BODY_MAX};
     int code;
 
@@ -344,7 +341,6 @@ int cli_query_run(const struct cli *cli, const struct cli_query *query)
     if (code == CLI_DONE)
         code = query_end(&stream, &reply);
     json_decref(stream.last);
-    cli_reply_close(&reply);
     buffer_close(&stream.line);
     buffer_close(&body);
     return code;

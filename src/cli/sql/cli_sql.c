@@ -52,7 +52,7 @@ static int sql_csv(void *context, struct slice array, bool is_header)
 static int sql_names(struct sql_output *output, struct slice header)
 {
     struct buffer *names = &output->names;
-    json_t *seen = json_object();
+    json_auto_t *seen = json_object();
     struct jsonscan scan;
     bool is_good = true;
 
@@ -72,7 +72,6 @@ static int sql_names(struct sql_output *output, struct slice header)
         is_good = is_good && json_object_setn_new_nocheck(seen, (char *)names->data + start,
                                                           names->size - start, json_true()) == 0;
     }
-    json_decref(seen);
     return is_good && buffer_append(names, "]", 1) ? CLI_DONE : cli_out_of_memory();
 }
 
@@ -135,7 +134,7 @@ static int cli_sql_run(const struct cli *cli, const char *sql)
 
 static int sql_from_input(const struct cli *cli)
 {
-    struct buffer input = {.max = STATEMENT_MAX};
+    buffer_auto input = {.max = STATEMENT_MAX};
     struct slice text;
     int code = CLI_FAILURE;
 
@@ -151,7 +150,6 @@ static int sql_from_input(const struct cli *cli)
         else
             code = cli_sql_run(cli, (const char *)text.data);
     }
-    buffer_close(&input);
     return code;
 }
 

@@ -48,7 +48,8 @@ static json_t *backup_header(const struct cli *cli, int *code)
     time_t now = (time_t)(cli_cluster_ms() / 1000);
     struct tm utc;
     char date[32];
-    json_t *self, *header = NULL;
+    json_auto_t *self = NULL;
+    json_t *header = NULL;
 
     *code = cli_get_json(cli, "/v1/self", &self, NULL);
     if (*code != CLI_DONE)
@@ -63,7 +64,6 @@ static json_t *backup_header(const struct cli *cli, int *code)
         "contains every write acknowledged before this date, and possibly some later ones");
     if (json_object_get(self, "listeners"))
         (void)json_object_set(header, "listeners", json_object_get(self, "listeners"));
-    json_decref(self);
     return header;
 }
 
@@ -71,18 +71,17 @@ static json_t *backup_header(const struct cli *cli, int *code)
  * are missing or incomplete. */
 static uint64_t backup_estimate(const struct cli *cli)
 {
-    json_t *counts = cli_census_counted(cli), *list = json_object_get(counts, "namespaces"), *space;
+    json_auto_t *counts = cli_census_counted(cli);
+    json_t *list = json_object_get(counts, "namespaces"), *space;
     bool is_complete = list && !cli_is_true(counts, "truncated") &&
                        !cli_is_true(counts, "counting") && cli_integer(counts, "peers_silent") == 0;
     uint64_t bytes = 0;
     size_t at;
 
-    json_array_foreach(list, at, space)
-    {
+    json_array_foreach (list, at, space) {
         bytes += (uint64_t)cli_integer(space, "bytes") +
                  (uint64_t)cli_integer(space, "keys") * ROW_OVERHEAD;
     }
-    json_decref(counts);
     return is_complete ? bytes : UINT64_MAX;
 }
 
@@ -118,13 +117,12 @@ static int backup_create(struct backup *backup, const json_t *header)
  * backup for an earlier one. */
 static void backup_note_loss(struct backup *backup, json_t *header)
 {
-    json_t *cluster = cli_get_quietly(backup->cli, "/v1/cluster");
+    json_auto_t *cluster = cli_get_quietly(backup->cli, "/v1/cluster");
     json_t *loss = json_object_get(cluster, "last_loss");
 
     if (json_is_string(loss) &&
         date_read_rfc3339(slice_text(json_string_value(loss)), &backup->loss_ms))
         destination_note_loss(&backup->destination, header, loss, backup->key.bytes);
-    json_decref(cluster);
 }
 
 /* Writes the header, and sets `spaces` to the cluster's namespaces. The snapshot is opened only
@@ -133,7 +131,7 @@ static int backup_begin(struct backup *backup, json_t **spaces)
 {
     struct archive *archive = &backup->writer.archive;
     int code = CLI_DONE;
-    json_t *header = backup_header(backup->cli, &code);
+    json_auto_t *header = backup_header(backup->cli, &code);
     char *text;
 
     if (code == CLI_DONE)
@@ -157,7 +155,6 @@ static int backup_begin(struct backup *backup, json_t **spaces)
     if (code == CLI_DONE && !archive_put(archive, ARCHIVE_HEADER, slice_text(text)))
         code = cli_fail(CLI_FAILURE, NULL, "%s", archive->trouble);
     free(text);
-    json_decref(header);
     return code;
 }
 
@@ -334,14 +331,13 @@ static int backup_write(struct backup *backup)
 {
     const struct cli *cli = backup->cli;
     struct chain_writer *writer = &backup->writer;
-    json_t *spaces = NULL;
+    json_auto_t *spaces = NULL;
     int code = backup_begin(backup, &spaces);
     uint64_t size = writer->archive.at;
     bool may_be_empty;
 
     if (code == CLI_DONE)
         code = cli_settings_put(cli, spaces, &writer->archive);
-    json_decref(spaces);
     may_be_empty = !cli->options[OPTION_NS] || writer->archive.at > size; /* it has settings */
     if (code == CLI_DONE && !may_be_empty && cli_census_is_empty(cli, cli->options[OPTION_NS]))
         code = backup_nothing(cli);
@@ -399,7 +395,8 @@ static int backup_report(const struct backup *backup)
  * Otherwise sets `loss_ms` to when it last lost any, or to 0. */
 static int backup_check_loss(const struct cli *cli, uint64_t *loss_ms)
 {
-    json_t *cluster = NULL, *warning;
+    json_auto_t *cluster = NULL;
+    json_t *warning;
     int code = cli_get_json(cli, "/v1/cluster", &cluster, NULL);
     const char *loss = cli_string(cluster, "last_loss");
     size_t at;
@@ -408,8 +405,7 @@ static int backup_check_loss(const struct cli *cli, uint64_t *loss_ms)
     if (code == CLI_DONE && (!json_is_array(json_object_get(cluster, "warnings")) ||
                              (loss && !date_read_rfc3339(slice_text(loss), loss_ms))))
         code = cli_not_a_peer("the response does not describe a cluster, so no backup was deleted");
-    json_array_foreach(json_object_get(cluster, "warnings"), at, warning)
-    {
+    json_array_foreach (json_object_get(cluster, "warnings"), at, warning) {
         const char *kind = cli_string(warning, "code");
 
         if (kind && strcmp(kind, "rows-lost") == 0)
@@ -419,7 +415,6 @@ static int backup_check_loss(const struct cli *cli, uint64_t *loss_ms)
                             "the backup was written, but no older one was deleted, because the "
                             "cluster may have lost rows");
     }
-    json_decref(cluster);
     return code;
 }
 

@@ -77,14 +77,13 @@ static int convert_ask(struct convert *convert, const struct cli_request *reques
 /* Sets `json` to the JSON at a path, or to NULL if the status is `expected`. */
 static int convert_get(struct convert *convert, const char *path, long expected, json_t **json)
 {
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code = convert_ask(convert, &(struct cli_request){.method = "GET", .path = path}, &reply);
 
     *json = NULL;
     if (code == CLI_DONE && reply.status != expected)
         code =
             reply.status >= 400 ? cli_problem(convert->cli, &reply) : cli_reply_json(&reply, json);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -133,7 +132,7 @@ static bool convert_defer(struct convert *convert, const struct cli_request *req
 static int convert_made(struct convert *convert, const json_t *item,
                         const struct cli_request *request)
 {
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code = convert_ask(convert, request, &reply);
 
     if (code != CLI_DONE)
@@ -146,7 +145,6 @@ static int convert_made(struct convert *convert, const json_t *item,
         code = cli_problem(convert->cli, &reply);
     else
         convert_count_one(convert, &convert->copied);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -193,7 +191,7 @@ static int convert_put(struct convert *convert, const json_t *item, struct slice
 static int convert_value(struct convert *convert, const json_t *item)
 {
     char path[CLI_URL_MAX];
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code;
 
     convert_path(path, "/v1/kv/", convert->from, item);
@@ -206,7 +204,6 @@ static int convert_value(struct convert *convert, const json_t *item)
         code = cli_problem(convert->cli, &reply);
     else if (code == CLI_DONE && reply.status < 300)
         code = convert_put(convert, item, buffer_slice(&reply.body), &reply);
-    cli_reply_close(&reply);
     return code;
 }
 
@@ -222,8 +219,7 @@ static bool convert_arguments(json_t *command, const json_t *page)
 
     if (json_is_array(value))
         (void)json_array_extend(command, value);
-    json_object_foreach(value, field, held)
-    {
+    json_object_foreach (value, field, held) {
         bool is_bytes = json_object_size(held) == 1 && json_object_get(held, "b64") &&
                         !json_object_get(json_object_get(page, "b64_maps"), field);
 
@@ -254,7 +250,7 @@ static int convert_page(struct convert *convert, const json_t *item, char *next,
 static int convert_make(struct convert *convert, const json_t *item, const json_t *command)
 {
     char path[CLI_URL_MAX];
-    json_t *body = json_pack("{s:[O]}", "do", command);
+    json_auto_t *body = json_pack("{s:[O]}", "do", command);
     char *text = json_dumps(body, JSON_COMPACT);
     struct cli_request request = {
         .method = "POST", .path = path, .type = "application/json", .is_new = true};
@@ -267,13 +263,13 @@ static int convert_make(struct convert *convert, const json_t *item, const json_
     else
         code = convert_made(convert, item, &request);
     free(text);
-    json_decref(body);
     return code;
 }
 
 static int convert_typed(struct convert *convert, const json_t *item, const char *type)
 {
-    json_t *command = json_pack("[s]", strcmp(type, "set") == 0 ? "SADD" : "HSET"), *page, *value;
+    json_auto_t *command = json_pack("[s]", strcmp(type, "set") == 0 ? "SADD" : "HSET");
+    json_t *page, *value;
     char next[CLI_NEXT_MAX] = "", number[32];
     bool is_whole = true, is_number = false;
     int code;
@@ -295,7 +291,6 @@ static int convert_typed(struct convert *convert, const json_t *item, const char
         code = convert_make(convert, item, command);
     if (code == CLI_DONE && !is_whole)
         convert_leave(convert, item, "some of its fields have types that Redis does not have");
-    json_decref(command);
     return code;
 }
 
@@ -421,18 +416,17 @@ static int convert_all(struct convert *convert)
 /* How many keys there are, near enough for a bar. */
 static unsigned long convert_count(const struct convert *convert)
 {
-    json_t *json = cli_census_counted(convert->cli), *row;
+    json_auto_t *json = cli_census_counted(convert->cli);
+    json_t *row;
     unsigned long count = 0;
     size_t at;
 
-    json_array_foreach(json_object_get(json, "namespaces"), at, row)
-    {
+    json_array_foreach (json_object_get(json, "namespaces"), at, row) {
         const char *name = cli_string(row, "namespace");
 
         if (name && strcmp(name, convert->from) == 0)
             count = (unsigned long)cli_integer(row, "keys");
     }
-    json_decref(json);
     return count;
 }
 
@@ -463,11 +457,10 @@ static int convert_settings(struct convert *convert, const char *ns, char path[C
 static int convert_space(struct convert *convert)
 {
     char path[CLI_URL_MAX];
-    json_t *source, *json = NULL;
+    json_auto_t *source = NULL, *json = NULL;
     int code = convert_settings(convert, convert->from, path, &source);
 
     convert->is_source_strong = cli_has_text(source, "conflict", "strong");
-    json_decref(source);
     if (code == CLI_DONE)
         code = convert_settings(convert, convert->to, path, &json);
     convert->rows.ttl_ms = convert_default_ttl(json);
@@ -480,14 +473,12 @@ static int convert_space(struct convert *convert)
                                       .type = "application/json",
                                       .body =
                                           slice_text("{\"conflict\":\"strong\",\"ttl\":\"none\"}")};
-        struct cli_reply reply;
+        cli_reply_auto reply = {0};
 
         code = convert_ask(convert, &request, &reply);
         if (code == CLI_DONE && reply.status >= 400)
             code = cli_problem(convert->cli, &reply);
-        cli_reply_close(&reply);
     }
-    json_decref(json);
     return code;
 }
 

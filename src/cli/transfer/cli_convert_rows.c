@@ -99,7 +99,7 @@ int cli_convert_rows(const struct cli *cli, struct cli_converted *job)
     int code;
 
     do {
-        struct cli_reply reply;
+        cli_reply_auto reply = {0};
 
         cli_url(path, "/v1/backup?timeout=30s&ns=", slice_text(job->from));
         cli_url_param(path, "after", next[0] ? next : NULL);
@@ -108,7 +108,6 @@ int cli_convert_rows(const struct cli *cli, struct cli_converted *job)
         if (code == CLI_DONE && !job->is_forbidden)
             code = cli_convert_page(cli, job, buffer_slice(&reply.body));
         snprintf(next, sizeof next, "%s", reply.next);
-        cli_reply_close(&reply);
     } while (code == CLI_DONE && next[0]);
     return code;
 }

@@ -350,12 +350,10 @@ static json_t *entry_header(const struct destination *destination,
 static bool entry_is_misnamed(const struct destination *destination,
                               const struct destination_entry *entry, const uint8_t *key)
 {
-    json_t *header = entry_header(destination, entry, key);
+    json_auto_t *header = entry_header(destination, entry, key);
     const char *id = cli_string(header, "id");
-    bool is_misnamed = header && (!id || strcmp(id, entry->id) != 0);
 
-    json_decref(header);
-    return is_misnamed;
+    return header && (!id || strcmp(id, entry->id) != 0);
 }
 
 int destination_plan(struct destination *destination, struct destination_plan *plan)
@@ -428,7 +426,7 @@ void destination_note_loss(struct destination *destination, json_t *header, json
                            const uint8_t *key)
 {
     const struct destination_entry *newest = series_newest(destination, &destination->added);
-    json_t *previous = newest ? entry_header(destination, newest, key) : NULL;
+    json_auto_t *previous = newest ? entry_header(destination, newest, key) : NULL;
     const char *first = cli_string(previous, "first_after_loss");
 
     if (!first || !json_equal(json_object_get(previous, "last_loss"), loss) ||
@@ -437,7 +435,6 @@ void destination_note_loss(struct destination *destination, json_t *header, json
     (void)json_object_set(header, "last_loss", loss);
     (void)json_object_set_new(header, "first_after_loss",
                               json_string(destination->after_loss.name));
-    json_decref(previous);
 }
 
 /* Backups that ran at the same time share a number, and the others may have begun earlier. */

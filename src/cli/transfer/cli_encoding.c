@@ -50,13 +50,11 @@ bool cli_encoding_read(struct slice text, const char *encoding, struct buffer *i
 
 bool cli_encoding_has(const char *encoding, char c, const char *text)
 {
-    struct buffer into = {.max = 16};
+    buffer_auto into = {.max = 16};
     size_t bad;
-    bool is_so = cli_encoding_read(slice_of(&c, 1), encoding, &into, &bad) &&
-                 slice_equal(buffer_slice(&into), slice_text(text));
 
-    buffer_close(&into);
-    return is_so;
+    return cli_encoding_read(slice_of(&c, 1), encoding, &into, &bad) &&
+           slice_equal(buffer_slice(&into), slice_text(text));
 }
 
 uint32_t cli_lines(struct slice text)

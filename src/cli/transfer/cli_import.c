@@ -120,7 +120,7 @@ static void import_describe(const struct import *import, struct import_transfer 
                             long status, const char *why)
 {
     const struct cli_record *record = &import->source.records.items[transfer->record];
-    json_t *problem;
+    json_auto_t *problem = NULL;
     const char *detail;
 
     if (status == 0 && transfer->failure_status != 0)
@@ -132,7 +132,6 @@ static void import_describe(const struct import *import, struct import_transfer 
              import->ns, (int)(record->key.size < 100 ? record->key.size : 100),
              (const char *)record->key.data, import_peer(import, transfer)->base, why, status,
              detail ? ": " : "", detail ? detail : "");
-    json_decref(problem);
 }
 
 static void import_fail(struct import *import, const struct import_transfer *transfer)
@@ -374,7 +373,7 @@ static int import_open(struct import *import, const struct cli *cli, struct buff
 int cli_kv_import(struct cli *cli)
 {
     struct import *import = calloc(1, sizeof(*import));
-    struct buffer file = {.max = IMPORT_FILE_MAX};
+    buffer_auto file = {.max = IMPORT_FILE_MAX};
     int code;
 
     if (!import)
@@ -391,7 +390,6 @@ int cli_kv_import(struct cli *cli)
     curl_slist_free_all(import->json_fields);
     curl_slist_free_all(import->binary_fields);
     cli_source_close(&import->source);
-    buffer_close(&file);
     free(import);
     return code;
 }

@@ -167,8 +167,7 @@ static const char *objects_names(const json_t *object, char room[200])
     const char *name;
     json_t *value;
 
-    json_object_foreach((json_t *)(uintptr_t)object, name, value)
-    {
+    json_object_foreach ((json_t *)(uintptr_t)object, name, value) {
         if (size < 160 && (json_is_string(value) || json_is_number(value)))
             size += (size_t)snprintf(room + size, 200 - size, " %.30s", name);
     }
@@ -198,14 +197,13 @@ static int objects_record(struct objects *objects, const json_t *object)
     found.has_binary_key = !options[OPTION_KEY] && objects_has_base64(object, "key_b64", "key");
     key = found.has_binary_key ? "key_b64" : key;
     for (struct jsonscan member = value_fields(objects->value); jsonscan_next(&member);) {
-        json_t *name = json_loadb((const char *)member.name.data, member.name.size,
-                                  JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+        json_auto_t *name = json_loadb((const char *)member.name.data, member.name.size,
+                                       JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
 
         if (strcmp(json_string_value(name), key) == 0)
             found.key = member.value;
         else if (value && strcmp(json_string_value(name), value) == 0)
             found.value = member.value;
-        json_decref(name);
     }
     if (!json_is_string(json_object_get(object, key)) &&
         !json_is_number(json_object_get(object, key)))
@@ -242,11 +240,10 @@ static int objects_list(struct objects *objects)
     int code = CLI_DONE;
 
     while (goes_on && text.data[objects->at] != ']') {
-        json_t *json = objects_next(objects, &code);
+        json_auto_t *json = objects_next(objects, &code);
 
         if (json)
             code = objects_record(objects, json);
-        json_decref(json);
         if (code != CLI_DONE)
             return code;
         goes_on = objects_skip(objects, objects->value.size);
@@ -292,9 +289,9 @@ static int objects_wrapped(struct objects *objects, const json_t *object,
     const char *const *options = objects->source->cli->options;
     struct slice name = wrapper->field.name, array = wrapper->field.value;
     int shown = (int)(name.size < 60 ? name.size : 60);
-    json_t *first = wrapper->arrays != 1 ? NULL
-                                         : json_loadb((const char *)array.data + 1, array.size - 1,
-                                                      OBJECTS_FLAGS, NULL);
+    json_auto_t *first = wrapper->arrays != 1 ? NULL
+                                              : json_loadb((const char *)array.data + 1,
+                                                           array.size - 1, OBJECTS_FLAGS, NULL);
     bool is_outer = options[OPTION_KEY] && json_object_get(object, options[OPTION_KEY]);
     bool is_inner = options[OPTION_KEY] && json_object_get(first, options[OPTION_KEY]);
     char names[200], hint[400];
@@ -305,7 +302,6 @@ static int objects_wrapped(struct objects *objects, const json_t *object,
              !first     ? "extract them first, for example with jq"
              : is_outer ? "use --format json"
                         : objects_names(first, names));
-    json_decref(first);
     if (is_outer && !is_inner)
         return objects_record(objects, object);
     if (!is_inner || (is_outer && !options[OPTION_FORMAT]))
@@ -366,7 +362,7 @@ int cli_objects_read(struct cli_source *source, bool is_lines)
         return code;
     }
     while (code == CLI_DONE && goes_on) {
-        json_t *json = objects_next(&objects, &code);
+        json_auto_t *json = objects_next(&objects, &code);
         struct objects here = objects;
 
         if (json) {
@@ -378,7 +374,6 @@ int cli_objects_read(struct cli_source *source, bool is_lines)
                        : objects_record(&here, json);
         }
         is_first = false;
-        json_decref(json);
     }
     return code;
 }

@@ -33,7 +33,7 @@ int cli_source_preview(struct cli_source *source)
 {
     static const struct cli_column columns[] = {{"KEY", "key", false}, {"VALUE", "value", false}};
     const struct cli_records *records = &source->records;
-    json_t *rows = json_array();
+    json_auto_t *rows = json_array();
     int code = CLI_DONE;
 
     qsort(records->items, records->count, sizeof(*records->items), preview_order);
@@ -47,7 +47,6 @@ int cli_source_preview(struct cli_source *source)
     }
     if (!source->cli->is_json)
         code = cli_table(rows, columns, 2);
-    json_decref(rows);
     fprintf(stderr, "dry run: nothing was stored%s\n",
             records->count > PREVIEW_ROWS && !source->cli->is_json
                 ? "; these are the first ten records; `-o json` shows all"

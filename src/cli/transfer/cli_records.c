@@ -42,11 +42,10 @@ struct slice cli_records_keep(struct cli_records *records, struct slice text)
 struct slice cli_records_keep_base64(struct cli_records *records, struct slice text)
 {
     struct slice kept = SLICE_NONE;
-    struct buffer bytes = {.max = text.size + 1};
+    buffer_auto bytes = {.max = text.size + 1};
 
     if (cli_base64_read(text, &bytes))
         kept = cli_records_keep(records, buffer_slice(&bytes));
-    buffer_close(&bytes);
     return kept;
 }
 
@@ -138,7 +137,7 @@ bool cli_key_is_text(struct slice key)
 
 static bool records_print_field(const char *name, struct slice bytes, bool is_text)
 {
-    struct buffer quoted = {.max = bytes.size * 6 + 2};
+    buffer_auto quoted = {.max = bytes.size * 6 + 2};
     bool is_good;
 
     printf(is_text ? "\"%s\":" : "\"%s_b64\":\"", name);
@@ -150,7 +149,6 @@ static bool records_print_field(const char *name, struct slice bytes, bool is_te
     is_good = jsonscan_quote(&quoted, bytes);
     if (is_good)
         (void)fwrite(quoted.data, 1, quoted.size, stdout);
-    buffer_close(&quoted);
     return is_good;
 }
 

@@ -60,17 +60,16 @@ static int restore_select(struct restore *restore)
 
 static void restore_survey_settings(struct restore *restore, struct slice bytes)
 {
-    json_t *list = json_loadb((const char *)bytes.data, bytes.size, 0, NULL), *space;
+    json_auto_t *list = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
+    json_t *space;
     size_t at;
 
-    json_array_foreach(list, at, space)
-    {
+    json_array_foreach (list, at, space) {
         const char *name = cli_string(space, "namespace");
 
         if (name)
             (void)json_object_set_new(restore->namespaces, name, json_true());
     }
-    json_decref(list);
 }
 
 /* Warns if a row is a bucket's versioning state, and that state is not "Enabled". */
@@ -201,7 +200,7 @@ static bool restore_is_consul_in_place(void *context, const struct row *row)
 static int restore_consul_keys(struct restore *restore, struct slice rows)
 {
     struct cli_listeners *listeners = &restore->listeners;
-    struct buffer taken = {.max = SIZE_MAX};
+    buffer_auto taken = {.max = SIZE_MAX};
     struct reader in = reader_over(rows);
     uint64_t count = 0, before = listeners->copied, kept = listeners->kept;
     int code = CLI_DONE;
@@ -222,7 +221,6 @@ static int restore_consul_keys(struct restore *restore, struct slice rows)
         restore->flow.unchanged += count - (listeners->copied - before);
         restore->flow.kept += listeners->kept - kept;
     }
-    buffer_close(&taken);
     return code;
 }
 

@@ -11,8 +11,7 @@ static bool listeners_was_strong(const struct cli_archived *archived, const char
     const json_t *space;
     size_t at;
 
-    json_array_foreach(archived->settings, at, space)
-    {
+    json_array_foreach (archived->settings, at, space) {
         const char *name = cli_string(space, "namespace");
         const char *conflict = cli_string(json_object_get(space, "settings"), "conflict");
 
@@ -80,7 +79,7 @@ static int listeners_plan(struct cli_listeners *listeners, const struct cli_arch
     const char *from = to ? listeners_consul_source(archived, to) : NULL;
     bool is_same = from && strcmp(from, to) == 0, is_strong;
     char path[CLI_URL_MAX];
-    json_t *settings = NULL;
+    json_auto_t *settings = NULL;
     int code;
 
     if (current && to && !from && listeners_restores(archived, "default") &&
@@ -97,7 +96,6 @@ static int listeners_plan(struct cli_listeners *listeners, const struct cli_arch
     if (code == CLI_DONE)
         code = cli_get_patiently(listeners->cli, path, &settings);
     is_strong = cli_has_text(settings, "conflict", "strong");
-    json_decref(settings);
     if (code == CLI_DONE && is_strong && (is_same || !json_object_get(archived->namespaces, to))) {
         snprintf(listeners->from, sizeof(listeners->from), "%s", from);
         snprintf(listeners->to, sizeof(listeners->to), "%s", to);
@@ -110,10 +108,10 @@ static int listeners_plan(struct cli_listeners *listeners, const struct cli_arch
 
 int cli_listeners_open(struct cli_listeners *listeners, const struct cli_archived *archived)
 {
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code = cli_ask_patiently(
         listeners->cli, &(struct cli_request){.method = "GET", .path = "/v1/self"}, &reply);
-    json_t *self = NULL;
+    json_auto_t *self = NULL;
 
     if (code == CLI_DONE)
         code = cli_reply_json(&reply, &self);
@@ -121,8 +119,6 @@ int cli_listeners_open(struct cli_listeners *listeners, const struct cli_archive
         listeners_check(archived, json_object_get(self, "listeners"));
         code = listeners_plan(listeners, archived, json_object_get(self, "listeners"));
     }
-    json_decref(self);
-    cli_reply_close(&reply);
     return code;
 }
 

@@ -25,12 +25,9 @@ void cli_seeded_note(struct cli_seeded *seeded, struct row row, const struct crd
 /* A backup of 0.1.0 has no founding id, and its cluster id depends only on the cluster key. */
 static bool seeded_is_same_cluster(const struct cli *cli, const json_t *header)
 {
-    json_t *self = cli_ask_peer(cli, "", "/v1/self");
-    bool is_same =
-        json_equal(json_object_get(self, "founding_id"), json_object_get(header, "founding_id"));
+    json_auto_t *self = cli_ask_peer(cli, "", "/v1/self");
 
-    json_decref(self);
-    return is_same;
+    return json_equal(json_object_get(self, "founding_id"), json_object_get(header, "founding_id"));
 }
 
 void cli_seeded_report(const struct cli_seeded *seeded, const struct cli *cli, const json_t *header)

@@ -73,10 +73,9 @@ int cli_ask_patiently(const struct cli *cli, const struct cli_request *request,
 int cli_get_patiently(const struct cli *cli, const char *path, json_t **json)
 {
     const struct cli_request request = {.method = "GET", .path = path, .expected = 404};
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     int code = cli_ask_patiently(cli, &request, &reply);
 
     *json = cli_reply_parse(&reply);
-    cli_reply_close(&reply);
     return code;
 }

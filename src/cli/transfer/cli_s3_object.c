@@ -157,8 +157,7 @@ static bool s3_visit_page(struct cli_s3 *s3, cli_s3_visit *visit, void *context)
     size_t prefix = strlen(s3->key), at;
     json_t *object;
 
-    json_array_foreach(json_object_get(s3->xml, "Contents"), at, object)
-    {
+    json_array_foreach (json_object_get(s3->xml, "Contents"), at, object) {
         char *key = s3_listed_key(s3, json_string_value(json_array_get(object, 0)));
         uint64_t size = strtoull(json_string_value(json_array_get(object, 1)), NULL, 10);
         bool is_visited = key && (strlen(key) <= prefix || visit(context, key + prefix, size));

@@ -17,14 +17,13 @@
 json_t *cli_settings_list(const struct cli *cli, int *code)
 {
     struct cli_request request = {.method = "GET", .path = "/v1/namespaces?consistency=quorum"};
-    struct cli_reply reply;
-    json_t *json, *list;
+    cli_reply_auto reply = {0};
+    json_auto_t *json = NULL;
+    json_t *list;
 
     *code = cli_ask_patiently(cli, &request, &reply);
     json = cli_reply_parse(&reply);
     list = json_incref(json_object_get(json, "namespaces"));
-    json_decref(json);
-    cli_reply_close(&reply);
     if (*code == CLI_DONE && !json_is_array(list))
         *code = cli_not_a_peer("the response is not a list of namespaces");
     return list;
@@ -75,8 +74,7 @@ bool cli_settings_have_strong(const struct cli *cli, const json_t *list)
     const json_t *space;
     size_t at;
 
-    json_array_foreach(list, at, space)
-    {
+    json_array_foreach (list, at, space) {
         if (settings_are_of(space, cli->options[OPTION_NS]) &&
             cli_has_text(space, "conflict", "strong"))
             return true;
@@ -86,13 +84,13 @@ bool cli_settings_have_strong(const struct cli *cli, const json_t *list)
 
 int cli_settings_put(const struct cli *cli, const json_t *list, struct archive *archive)
 {
-    json_t *kept = json_array(), *space;
+    json_auto_t *kept = json_array();
+    json_t *space;
     char *text = NULL;
     size_t at;
     int code = CLI_DONE;
 
-    json_array_foreach(list, at, space)
-    {
+    json_array_foreach (list, at, space) {
         if (settings_are_of(space, cli->options[OPTION_NS]))
             settings_keep(kept, space);
     }
@@ -101,7 +99,6 @@ int cli_settings_put(const struct cli *cli, const json_t *list, struct archive *
     if (text && !archive_put(archive, ARCHIVE_SETTINGS, slice_text(text)))
         code = cli_fail(CLI_FAILURE, NULL, "%s", archive->trouble);
     free(text);
-    json_decref(kept);
     return code;
 }
 
@@ -112,11 +109,10 @@ static bool settings_try(const struct cli *cli, const char *path, const json_t *
 {
     json_t *all = json_deep_copy(own);
     const struct cli_request request = {.method = "PUT", .path = path, .json = all};
-    struct cli_reply reply = {0};
+    cli_reply_auto reply = {0};
     bool is_done = json_object_update(all, more) == 0 &&
                    cli_ask_with_retries(cli, &request, 0, &reply) == CLI_DONE && reply.status < 300;
 
-    cli_reply_close(&reply);
     json_decref(all);
     return is_done;
 }
@@ -149,7 +145,8 @@ static int settings_read(const struct cli *cli, const char *name, const json_t *
                          bool *has_history, bool *would_resize)
 {
     char path[CLI_URL_MAX];
-    json_t *wanted = json_object_get(own, "replicas"), *shown = NULL, *replicas;
+    json_auto_t *shown = NULL;
+    json_t *wanted = json_object_get(own, "replicas"), *replicas;
     int code = cli_space_path(name, path);
 
     if (code == CLI_DONE)
@@ -158,7 +155,6 @@ static int settings_read(const struct cli *cli, const char *name, const json_t *
     *has_history = json_object_get(shown, "history_since") != NULL;
     *would_resize =
         wanted && replicas && !json_equal(replicas, wanted) && !cli_census_is_empty(cli, name);
-    json_decref(shown);
     return code;
 }
 
@@ -166,7 +162,7 @@ static int settings_read(const struct cli *cli, const char *name, const json_t *
 static void settings_note_default(const struct cli *cli, const json_t *space)
 {
     json_t *wanted = json_object_get(json_object_get(space, "settings"), "replicas");
-    json_t *shown = wanted ? cli_ask_peer(cli, "", "/v1/namespaces/" SPACE_DEFAULT) : NULL;
+    json_auto_t *shown = wanted ? cli_ask_peer(cli, "", "/v1/namespaces/" SPACE_DEFAULT) : NULL;
     json_t *replicas = json_object_get(shown, "replicas");
 
     if (replicas && !json_equal(replicas, wanted))
@@ -175,14 +171,13 @@ static void settings_note_default(const struct cli *cli, const json_t *space)
                 "`gossamer namespaces set _default replicas=%lld`\n",
                 (long long)json_integer_value(replicas), (long long)json_integer_value(wanted),
                 (long long)json_integer_value(wanted));
-    json_decref(shown);
 }
 
 /* A namespace that cannot be `together` still gets the other settings and its keys. */
 static void settings_place(const struct cli *cli, const char *name, const json_t *own)
 {
     char path[CLI_URL_MAX];
-    json_t *placement = json_pack("{s:s}", "placement", "together");
+    json_auto_t *placement = json_pack("{s:s}", "placement", "together");
 
     if (cli_space_path(name, path) == CLI_DONE && !settings_try(cli, path, own, placement))
         fprintf(
@@ -190,7 +185,6 @@ static void settings_place(const struct cli *cli, const char *name, const json_t
             "warning: %s has placement=together in the backup, but not here; after the restore, "
             "run `gossamer namespaces move %s together`\n",
             name, name);
-    json_decref(placement);
 }
 
 /* Applies the settings of one namespace, but never changes the replicas of existing keys, or a
@@ -198,16 +192,14 @@ static void settings_place(const struct cli *cli, const char *name, const json_t
 static int settings_set(const struct cli *cli, const json_t *space)
 {
     const char *name = cli_string(space, "namespace");
-    json_t *own = json_deep_copy(json_object_get(space, "settings"));
+    json_auto_t *own = json_deep_copy(json_object_get(space, "settings"));
     json_t *history = json_object_get(space, "history");
     bool has_history, would_resize;
-    struct cli_reply reply = {0};
+    cli_reply_auto reply = {0};
     int code;
 
-    if (!name || !json_is_object(own)) {
-        json_decref(own);
+    if (!name || !json_is_object(own))
         return cli_fail(CLI_FAILURE, NULL, "the backup contains invalid namespace settings");
-    }
     if (strcmp(name, SPACE_DEFAULT) == 0)
         json_object_del(own, "replicas");
     (void)json_object_del(own, "placement");
@@ -230,8 +222,6 @@ static int settings_set(const struct cli *cli, const json_t *space)
         (void)cli_problem(cli, &reply);
         code = cli_fail(CLI_FAILURE, NULL, "cannot apply settings to namespace %s", name);
     }
-    cli_reply_close(&reply);
-    json_decref(own);
     return code;
 }
 
@@ -239,14 +229,15 @@ static int settings_set(const struct cli *cli, const json_t *space)
 static bool settings_are_in_use(const struct cli *cli, const char *name)
 {
     unsigned percent;
-    json_t *names, *value;
+    json_auto_t *names = NULL;
+    json_t *value;
     bool has_keys = false;
 
     if (strcmp(name, SPACE_DEFAULT) != 0)
         return !cli_census_is_empty(cli, name);
     names = cli_census(cli, &percent);
-    json_object_foreach(names, name, value) has_keys |= name[0] != '_';
-    json_decref(names);
+    json_object_foreach (names, name, value)
+        has_keys |= name[0] != '_';
     return has_keys || percent < 100;
 }
 
@@ -270,12 +261,13 @@ static bool settings_stay(const struct cli *cli, const json_t *list, const json_
 {
     const char *name = cli_string(wanted, "namespace");
     const json_t *saved = json_object_get(wanted, "settings"), *space, *current = NULL;
-    json_t *own, *history;
+    json_auto_t *own = NULL, *history = NULL;
     bool are_equal, has_own, has_history, evicts, is_smaller;
     const char *reason = NULL;
     size_t at;
 
-    json_array_foreach(list, at, space) current = settings_are_of(space, name) ? space : current;
+    json_array_foreach (list, at, space)
+        current = settings_are_of(space, name) ? space : current;
     own = cli_space_own(current);
     if (!json_object_get(saved, "placement"))
         (void)json_object_del(own, "placement");
@@ -285,8 +277,6 @@ static bool settings_stay(const struct cli *cli, const json_t *list, const json_
     are_equal = json_equal(own, saved) && (has_history || !json_object_get(wanted, "history"));
     evicts = settings_evict_more(saved, own);
     is_smaller = settings_evict_more(own, saved);
-    json_decref(history);
-    json_decref(own);
     if (are_equal || !name)
         return are_equal;
     if (evicts && (has_history || settings_are_in_use(cli, name)))
@@ -304,31 +294,30 @@ static bool settings_stay(const struct cli *cli, const json_t *list, const json_
 
 int cli_settings_set(const struct cli *cli, const json_t *wanted, const char *ns, bool is_replacing)
 {
-    json_t *list, *space;
+    json_auto_t *list = NULL;
+    json_t *space;
     size_t at;
     int code;
 
     list = cli_settings_list(cli, &code);
-    json_array_foreach(wanted, at, space)
-    {
+    json_array_foreach (wanted, at, space) {
         if (code == CLI_DONE && settings_are_of(space, ns) && settings_are_of(space, SPACE_DEFAULT))
             settings_note_default(cli, space);
         if (code == CLI_DONE && settings_are_of(space, ns) &&
             !settings_stay(cli, list, space, is_replacing))
             code = settings_set(cli, space);
     }
-    json_decref(list);
     return code;
 }
 
 int cli_settings_warn_unsaved(const struct cli *cli, const json_t *saved, const char *ns)
 {
     int code;
-    json_t *list = cli_settings_list(cli, &code), *space;
+    json_auto_t *list = cli_settings_list(cli, &code);
+    json_t *space;
     size_t at;
 
-    json_array_foreach(list, at, space)
-    {
+    json_array_foreach (list, at, space) {
         const char *name = cli_string(space, "namespace");
         bool is_unsaved =
             settings_are_of(space, ns) && json_array_size(json_object_get(space, "set")) > 0;
@@ -341,6 +330,5 @@ int cli_settings_warn_unsaved(const struct cli *cli, const json_t *saved, const 
                     "`gossamer namespaces show %s`\n",
                     name, name);
     }
-    json_decref(list);
     return code;
 }

@@ -296,7 +296,7 @@ static void sheet_note_header(struct sheet *sheet)
 /* Stores the whole row as a JSON object. */
 static int sheet_object(struct sheet *sheet, struct cli_record *record)
 {
-    struct buffer object = {.max = SIZE_MAX / 2};
+    buffer_auto object = {.max = SIZE_MAX / 2};
     bool is_open = buffer_append(&object, "{", 1);
     int code = CLI_DONE;
 
@@ -315,7 +315,6 @@ static int sheet_object(struct sheet *sheet, struct cli_record *record)
     record->is_json = true;
     if (code == CLI_DONE && is_open && buffer_append(&object, "}", 1))
         record->value = cli_records_keep(&sheet->source->records, buffer_slice(&object));
-    buffer_close(&object);
     return code;
 }
 

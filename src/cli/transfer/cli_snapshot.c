@@ -34,11 +34,10 @@ static void snapshot_send(struct cli_snapshot *snapshot, const struct cli_reques
 
     quick.timeout_ms = REQUEST_MS;
     for (unsigned i = 0; i < count && !is_done; i++) {
-        struct cli_reply reply;
+        cli_reply_auto reply = {0};
 
         is_done = cli_ask_at(&quick, request, &peers[(first + i) % count], &reply) == CURLE_OK &&
                   reply.status < 300;
-        cli_reply_close(&reply);
     }
 }
 
@@ -83,7 +82,7 @@ static bool snapshot_start_keeper(struct cli_snapshot *snapshot)
 
 static int snapshot_take_reply(struct cli_snapshot *snapshot, const struct cli_reply *reply)
 {
-    json_t *body = cli_reply_parse(reply);
+    json_auto_t *body = cli_reply_parse(reply);
     const char *detail = cli_string(body, "detail"), *at, *time;
     const char *type = cli_string(body, "type");
     char text[CLI_SAY_MAX];
@@ -105,13 +104,12 @@ static int snapshot_take_reply(struct cli_snapshot *snapshot, const struct cli_r
     } else {
         code = cli_not_a_peer("the response does not describe a snapshot");
     }
-    json_decref(body);
     return code;
 }
 
 int cli_snapshot_open(struct cli_snapshot *snapshot, const struct cli *cli)
 {
-    struct cli_reply reply;
+    cli_reply_auto reply = {0};
     uint64_t id;
     int code;
 
@@ -125,7 +123,6 @@ int cli_snapshot_open(struct cli_snapshot *snapshot, const struct cli *cli)
                                 0, &reply);
     if (code == CLI_DONE)
         code = snapshot_take_reply(snapshot, &reply);
-    cli_reply_close(&reply);
     return code;
 }
 

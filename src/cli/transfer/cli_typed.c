@@ -53,7 +53,7 @@ static struct slice typed_text(const struct typed *typed, unsigned column)
 static int typed_header(struct typed *typed)
 {
     const size_t prefix = strlen(CLI_FIELD_PREFIX);
-    json_t *seen = json_object();
+    json_auto_t *seen = json_object();
     int code = CLI_DONE;
 
     typed->columns = typed->csv.count;
@@ -77,7 +77,6 @@ static int typed_header(struct typed *typed)
         else
             typed->names[i] = cli_records_keep(&typed->source->records, name);
     }
-    json_decref(seen);
     return code;
 }
 

@@ -102,8 +102,7 @@ static unsigned siblings_take(const json_t *document, struct gossamer_bytes *val
     unsigned count = 0;
     size_t at;
 
-    json_array_foreach(list, at, one)
-    {
+    json_array_foreach (list, at, one) {
         const json_t *data = json_object_get(one, "data");
         const char *base64 = json_string_value(json_object_get(one, "data_b64"));
 

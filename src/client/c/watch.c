@@ -89,8 +89,7 @@ static char *watch_page(struct watch *watch, const char *next, json_t *listed)
     if (!watch->since[0] && json_object_get(page, "cursor"))
         snprintf(watch->since, sizeof watch->since, "%s",
                  json_string_value(json_object_get(page, "cursor")));
-    json_array_foreach(json_object_get(page, "items"), at, item)
-    {
+    json_array_foreach (json_object_get(page, "items"), at, item) {
         struct gossamer_bytes key = watch_key(item);
 
         if (key.data && !watch->is_over && watch->outcome == GOSSAMER_OK) {
@@ -122,9 +121,9 @@ static void watch_list(struct watch *watch)
     } while (next && !watch->is_over && watch->outcome == GOSSAMER_OK);
     curl_free(next);
     if (watch->outcome == GOSSAMER_OK)
-        json_object_foreach(before, key,
-                            unused) if (!watch->is_over && !json_object_get(listed, key))
-            watch_tell_gone(watch, key);
+        json_object_foreach (before, key, unused)
+            if (!watch->is_over && !json_object_get(listed, key))
+                watch_tell_gone(watch, key);
     json_decref(before);
     json_decref(listed);
 }

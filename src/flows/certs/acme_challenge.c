@@ -66,11 +66,10 @@ static struct acme_action challenge_announce(struct acme *acme, const json_t *ch
     cert_set(order, "answer", json_string(cert_text(challenge, "url")));
     cert_set(order, "had_error", json_boolean(challenge_has_error(challenge)));
     if (strcmp(cert_text(challenge, "type"), "tls-alpn-01") == 0) {
-        json_t *proof = json_sprintf("%s.%s", cert_text(challenge, "token"),
-                                     cert_text(acme->account, "thumbprint"));
+        json_auto_t *proof = json_sprintf("%s.%s", cert_text(challenge, "token"),
+                                          cert_text(acme->account, "thumbprint"));
 
         cert_set(order, "digest", acme_digest(proof));
-        json_decref(proof);
     }
     return acme_save(acme, challenge_announced);
 }
@@ -84,8 +83,7 @@ static const json_t *challenge_choose(const struct acme *acme)
     unsigned best_rank = 0;
     size_t i;
 
-    json_array_foreach(json_object_get(acme->reply, "challenges"), i, challenge)
-    {
+    json_array_foreach (json_object_get(acme->reply, "challenges"), i, challenge) {
         const char *type = cert_text(challenge, "type");
         unsigned bit = strcmp(type, "http-01") == 0       ? ACME_HTTP_01
                        : strcmp(type, "tls-alpn-01") == 0 ? ACME_TLS_ALPN_01
@@ -113,8 +111,7 @@ static struct acme_action challenge_explain(struct acme *acme)
     size_t i;
 
     if (!cert_has_status(acme->reply, "valid"))
-        json_array_foreach(json_object_get(acme->reply, "challenges"), i, challenge)
-        {
+        json_array_foreach (json_object_get(acme->reply, "challenges"), i, challenge) {
             if (challenge_has_error(challenge))
                 return challenge_fail(acme, challenge);
         }

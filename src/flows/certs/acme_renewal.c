@@ -129,13 +129,11 @@ static json_t *renewal_url(const struct acme *acme, const char *base)
     if (certs_open(certs, cert_text(acme->record, "key"), &key) && facts &&
         !certs->config.crypto.inspect(chain, buffer_slice(&key), facts) &&
         facts->issuer_key_size > 0 && facts->serial_size > 0) {
-        json_t *issuer = certs_base64(slice_of(facts->issuer_key, facts->issuer_key_size));
-        json_t *serial = certs_base64(slice_of(facts->serial, facts->serial_size));
+        json_auto_t *issuer = certs_base64(slice_of(facts->issuer_key, facts->issuer_key_size));
+        json_auto_t *serial = certs_base64(slice_of(facts->serial, facts->serial_size));
 
         url = json_sprintf("%s%s%s.%s", base, base[strlen(base) - 1] == '/' ? "" : "/",
                            json_string_value(issuer), json_string_value(serial));
-        json_decref(issuer);
-        json_decref(serial);
     }
     certs_wipe(&key);
     free(facts);

@@ -90,7 +90,7 @@ static bool request_sign(struct acme *acme, struct slice key)
     json_t *header = json_pack("{s:s, s:s%, s:O}", "alg", "ES256", "nonce", acme->nonce.data,
                                acme->nonce.size, "url", acme->url);
     uint8_t signature[64];
-    json_t *input, *jws;
+    json_auto_t *input = NULL, *jws = NULL;
     char *text = NULL;
     bool is_signed;
 
@@ -106,8 +106,6 @@ static bool request_sign(struct acme *acme, struct slice key)
     acme->bytes.size = 0;
     is_signed = text && buffer_append(&acme->bytes, text, strlen(text));
     free(text);
-    json_decref(input);
-    json_decref(jws);
     return is_signed;
 }
 
@@ -214,8 +212,7 @@ const char *acme_reason(const json_t *problem, char text[CERT_ERROR_MAX])
                    detail[0] ? detail
                    : type[0] ? type
                              : "it gives no reason");
-    json_array_foreach(json_object_get(problem, "subproblems"), i, part)
-    {
+    json_array_foreach (json_object_get(problem, "subproblems"), i, part) {
         size_t size = strlen(text);
 
         if (!strstr(text, cert_text(part, "detail")))

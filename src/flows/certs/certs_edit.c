@@ -77,13 +77,12 @@ static bool add_written(struct flow *base, const struct result *result)
 static bool add_prepared(struct certs_flow *flow)
 {
     struct certs_add *add = (struct certs_add *)flow;
-    json_t *record = certs_record(flow->certs, add->chain, slice_text(add->key), &add->facts);
+    json_auto_t *record = certs_record(flow->certs, add->chain, slice_text(add->key), &add->facts);
     size_t size;
 
     sodium_memzero(add->key, sizeof add->key);
     cert_set(record, "source", json_string("manual"));
     size = json_dumpb(record, add->base.text, sizeof add->base.text, JSON_COMPACT);
-    json_decref(record);
     if (size == 0 || size >= sizeof add->base.text) {
         flow->error = "the certificate chain is too large, or is not text";
         return false;

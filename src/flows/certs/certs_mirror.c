@@ -107,7 +107,8 @@ static uint64_t mirror_hash(const char *text)
 /* A name may be too long for a file name. */
 static void mirror_save(const struct certs *certs, struct cert_entry *entry)
 {
-    json_t *file = json_pack("{s:s, s:O?}", "name", certs_name(entry), "record", entry->record);
+    json_auto_t *file =
+        json_pack("{s:s, s:O?}", "name", certs_name(entry), "record", entry->record);
     char *text = entry->served ? json_dumps(file, JSON_COMPACT) : NULL, name[80];
 
     (void)snprintf(name, sizeof name, "%.40s-%016llx.json", certs_name(entry),
@@ -115,7 +116,6 @@ static void mirror_save(const struct certs *certs, struct cert_entry *entry)
     entry->is_unsaved =
         !certs->config.save(certs->config.context, name, text ? slice_text(text) : SLICE_NONE);
     free(text);
-    json_decref(file);
 }
 
 static void mirror_serve(struct certs *certs, struct cert_entry *entry)
@@ -139,7 +139,7 @@ static void mirror_serve(struct certs *certs, struct cert_entry *entry)
 static void mirror_challenge(struct certs *certs, struct cert_entry *entry)
 {
     const char *text = cert_text(json_object_get(entry->record, "order"), "digest");
-    struct buffer digest;
+    buffer_auto digest = {0};
 
     if (mirror_hash(text) == entry->challenged)
         return;
@@ -147,7 +147,6 @@ static void mirror_challenge(struct certs *certs, struct cert_entry *entry)
     certs->config.challenge(
         certs->config.context, certs_name(entry),
         certs_unbase64(text, &digest) && digest.size == CERT_DIGEST_SIZE ? digest.data : NULL);
-    buffer_close(&digest);
 }
 
 void certs_serve_all(struct certs *certs)
@@ -200,11 +199,10 @@ void certs_apply(struct certs *certs, const char *key, json_t *record, const str
 
 bool certs_load(struct certs *certs, struct slice bytes)
 {
-    json_t *file = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
+    json_auto_t *file = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
     json_t *record = json_object_get(file, "record");
     struct cert_entry *entry = NULL;
     char key[CERT_NAME_MAX + 8];
-    bool is_valid;
 
     (void)snprintf(key, sizeof key, KEY_NAME "%s", cert_text(file, "name"));
     if (json_is_object(record))
@@ -213,9 +211,7 @@ bool certs_load(struct certs *certs, struct slice bytes)
         entry->record = json_incref(record);
         mirror_serve(certs, entry);
     }
-    is_valid = entry || certs_load_key(certs, file);
-    json_decref(file);
-    return is_valid;
+    return entry || certs_load_key(certs, file);
 }
 
 /* --- what is due */

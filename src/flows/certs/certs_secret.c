@@ -60,7 +60,7 @@ static json_t *secret_seal(const struct certs *certs, const uint8_t *key, struct
 
 static bool secret_open(const uint8_t *key, const char *sealed, struct buffer *plain)
 {
-    struct buffer box;
+    buffer_auto box = {0};
     bool is_open = certs_unbase64(sealed, &box) && box.size > OVERHEAD;
 
     buffer_init(plain, box.size);
@@ -69,7 +69,6 @@ static bool secret_open(const uint8_t *key, const char *sealed, struct buffer *p
         crypto_secretbox_open_easy(plain->data, box.data + crypto_secretbox_NONCEBYTES,
                                    box.size - crypto_secretbox_NONCEBYTES, box.data, key) == 0;
     plain->size = is_open ? box.size - OVERHEAD : 0;
-    buffer_close(&box);
     return is_open;
 }
 
@@ -102,24 +101,21 @@ static json_t *secret_id(const uint8_t *data_key)
 
 bool certs_has_key(const struct certs *certs, const json_t *record)
 {
-    json_t *id = secret_id(certs->data_key);
-    bool is_ours = certs->has_data_key && json_equal(id, json_object_get(record, "id"));
+    json_auto_t *id = secret_id(certs->data_key);
 
-    json_decref(id);
-    return is_ours;
+    return certs->has_data_key && json_equal(id, json_object_get(record, "id"));
 }
 
 void certs_save_key(struct certs *certs)
 {
-    json_t *file = json_pack("{s:b, s:o}", "is_filled", certs->is_filled, "data_key",
-                             certs_base64(slice_of(certs->data_key, sizeof certs->data_key)));
+    json_auto_t *file = json_pack("{s:b, s:o}", "is_filled", certs->is_filled, "data_key",
+                                  certs_base64(slice_of(certs->data_key, sizeof certs->data_key)));
     char text[128];
 
     certs->is_key_unsaved =
         !file ||
         !certs->config.save(certs->config.context, KEY_DATA,
                             slice_of(text, json_dumpb(file, text, sizeof text, JSON_COMPACT)));
-    json_decref(file);
 }
 
 static void secret_adopt(struct certs *certs, const uint8_t *data_key)

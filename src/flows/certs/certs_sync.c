@@ -41,10 +41,9 @@ bool certs_swap(struct certs_flow *flow, flow_step *step, const char *key, struc
 
 bool certs_write_key(struct certs_flow *flow, flow_step *step, uint64_t etag)
 {
-    json_t *record = certs_wrap_key(flow->certs);
+    json_auto_t *record = certs_wrap_key(flow->certs);
     size_t size = json_dumpb(record, flow->text, sizeof flow->text, JSON_COMPACT);
 
-    json_decref(record);
     return size > 0 && certs_swap(flow, step, KEY_DATA, slice_of(flow->text, size), etag);
 }
 

@@ -139,7 +139,7 @@ static bool commit_txn(struct file_write *write, const struct change *target, st
     uint8_t keys[CHANGES_MAX][FILE_KEY_SIZE];
     struct change changes[CHANGES_MAX] = {*target};
     struct slice marker = commit_marker(write, keys[4]);
-    struct buffer closed = {.max = SIZE_MAX};
+    buffer_auto closed = {.max = SIZE_MAX};
     size_t count = 1;
 
     if (write->reserved > 0)
@@ -178,7 +178,6 @@ static bool commit_txn(struct file_write *write, const struct change *target, st
         changes[count++] = (struct change){
             .ns = base->bucket, .key = marker, .condition = IF_PRESENT, .action = DO_DELETE};
     file_txn(base, commit_txn_done, changes, count);
-    buffer_close(&closed);
     return true;
 }
 

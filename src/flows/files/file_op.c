@@ -204,7 +204,7 @@ bool file_steps_are_own(struct slice steps)
 bool file_txn(struct file_flow *flow, flow_step *step, const struct change *changes, size_t count)
 {
     struct buffer request = {.max = SIZE_MAX}; /* the changes may point into flow->request */
-    struct buffer steps = {.max = SIZE_MAX};
+    buffer_auto steps = {.max = SIZE_MAX};
 
     for (const struct change *change = changes; change < changes + count; change++) {
         struct writer out = buffer_writer(&steps, STEPS_MAX * EDIT_STEP_SIZE + change->meta.size +
@@ -217,7 +217,6 @@ bool file_txn(struct file_flow *flow, flow_step *step, const struct change *chan
         if (!txn_part_append(&request, &part))
             ensure_unreachable();
     }
-    buffer_close(&steps);
     buffer_close(&flow->request);
     flow->request = request;
     file_op(flow, step, OP_UPDATE, changes[0].ns, SLICE_NONE);

@@ -167,7 +167,7 @@ static void direct_run(struct node *node, struct node_log *log, struct node_task
     struct node_task round = {.kind = TASK_ROUND, .op = op};
     struct direct direct = {
         .node = node, .log = log, .task = task, .step = &step, .round = &round, .mark = 1};
-    struct buffer reply = {.max = ANSWERS_SIZE_MAX};
+    buffer_auto reply = {.max = ANSWERS_SIZE_MAX};
     const struct map_entry *at = NULL;
     struct log_reply kept = {0};
     uint32_t count = 0;
@@ -204,7 +204,6 @@ static void direct_run(struct node *node, struct node_log *log, struct node_task
     }
     map_close(&direct.keys);
     buffer_close(&direct.events);
-    buffer_close(&reply);
 }
 
 void node_direct_begin(struct node *node, struct node_task *task)

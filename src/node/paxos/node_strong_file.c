@@ -41,7 +41,7 @@ static void file_record_written(struct node *node, struct node_task *record,
 bool node_strong_file_blocks(struct node *node, struct node_task *task,
                              const struct crdt_object *object)
 {
-    struct buffer value = {.max = SIZE_MAX};
+    buffer_auto value = {.max = SIZE_MAX};
     uint8_t key[FILE_KEY_SIZE];
     struct node_task *record;
     struct op put;
@@ -60,6 +60,5 @@ bool node_strong_file_blocks(struct node *node, struct node_task *task,
         node_task_child(record, file_record_written, task->id, name);
         node_task_pause_for(node, record, 0); /* it must not run inside the proposer */
     }
-    buffer_close(&value);
     return task->coord.recorded != name;
 }

@@ -157,7 +157,7 @@ void node_script_chain(const struct list *scripts, struct working_copy **copies,
 struct slice node_script_request(struct node *node, const struct list *scripts,
                                  struct working_copy **copies, uint32_t count)
 {
-    struct buffer request, steps;
+    buffer_auto request = {0}, steps = {0};
     bool is_good = true;
     struct slice result;
 
@@ -179,10 +179,7 @@ struct slice node_script_request(struct node *node, const struct list *scripts,
         request.size += out.size;
         is_good &= buffer != NULL;
     }
-    result = is_good ? effects_copy(node->fx, buffer_slice(&request)) : SLICE_NONE;
-    buffer_close(&request);
-    buffer_close(&steps);
-    return result;
+    return is_good ? effects_copy(node->fx, buffer_slice(&request)) : SLICE_NONE;
 }
 
 /* --- starting transactions */

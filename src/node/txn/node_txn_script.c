@@ -69,7 +69,7 @@ static void script_answer(struct node *node, struct node_task *task, struct work
     struct edit_answer stop = {.kind = ANSWER_STOP};
     uint8_t buffer[EDIT_ANSWER_SIZE];
     struct writer out = writer_over(buffer, sizeof(buffer));
-    struct buffer answers;
+    buffer_auto answers = {0};
     struct txn_part part;
     enum status status;
 
@@ -93,7 +93,6 @@ static void script_answer(struct node *node, struct node_task *task, struct work
             node_copy_evict(node, part.ns, part.key);
         node_script_fail(node, task, status, OUTCOME_NOT_STORED);
     }
-    buffer_close(&answers);
 }
 
 /* Answers a query, or waits for its working copy. The keys of further parts are prefetched. */
@@ -240,13 +239,12 @@ static enum status script_apply(struct node *node, struct txn_script *script)
 
     for (uint32_t i = 0; i < script->count && status == STATUS_OK; i++) {
         struct script_part *part = &script->parts[i];
-        struct buffer answers;
+        buffer_auto answers = {0};
 
         if (part->steps.size == 0)
             continue;
         buffer_init(&answers, VALUE_SIZE_MAX);
         status = node_copy_run(node, part->copy, part->steps, &answers, &updated[i]);
-        buffer_close(&answers);
         if (status == STATUS_NOT_MODIFIED) {
             part->steps = SLICE_NONE;
             status = STATUS_OK;

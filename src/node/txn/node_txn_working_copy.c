@@ -240,14 +240,13 @@ static enum status copy_replay(struct node *node, struct working_copy *copy, str
     struct copy_work work = {is_known ? copy->replayed : copy->current,
                              copy_join(node, clock, rest)};
     struct blob *updated = NULL;
-    struct buffer answers;
+    buffer_auto answers = {0};
     enum status status = STATUS_NOT_MODIFIED;
 
     if (is_known && rest.size == 0)
         return STATUS_OK;
     buffer_init(&answers, VALUE_SIZE_MAX);
     status = copy_run(node, copy, &work, &answers, &updated);
-    buffer_close(&answers);
     if (status == STATUS_NOT_MODIFIED)
         updated = blob_take(work.value);
     else if (status != STATUS_OK) {
@@ -359,7 +358,7 @@ struct working_copy *node_copy_open(struct node *node, const struct txn_part *pa
     struct working_copy *copy = copies ? copy_get(node, copies, part) : NULL;
     struct node_txn *txn;
     struct txn_part load;
-    struct buffer steps;
+    buffer_auto steps = {0};
     struct writer out;
 
     *error = STATUS_OVERLOAD;
@@ -377,14 +376,11 @@ struct working_copy *node_copy_open(struct node *node, const struct txn_part *pa
     }
     load = node_copy_part(copy);
     buffer_init(&steps, VALUE_SIZE_MAX);
-    if (!node->value_type->put_export(&steps, load.key)) {
-        buffer_close(&steps);
+    if (!node->value_type->put_export(&steps, load.key))
         return NULL;
-    }
     load.then = buffer_slice(&steps);
     out = effects_writer(node->fx, txn_part_size(&load));
     txn_part_put(&out, &load);
-    buffer_close(&steps);
     copy->is_loading = true;
     txn = node_txn_new(node, writer_done(&out), error);
     if (txn) {
@@ -415,7 +411,7 @@ struct slice node_copy_lock_steps(struct node *node, const struct node_txn *txn,
     SCRATCH struct crdt_object object;
     uint8_t buffer[2 * EDIT_STEP_SIZE];
     struct writer out = writer_over(buffer, sizeof(buffer));
-    struct buffer steps;
+    buffer_auto steps = {0};
 
     if (copy->revision != REVISION_UNKNOWN)
         is_same.number = (int64_t)(copy->revision > 1 ? copy->revision : 0);
@@ -428,9 +424,7 @@ struct slice node_copy_lock_steps(struct node *node, const struct node_txn *txn,
     if (!node->value_type->put_export(&steps, key) || !buffer_append(&steps, buffer, out.size) ||
         (then.size > 0 && !buffer_append(&steps, then.data, then.size)))
         steps.size = 0; /* the key is then not locked */
-    result = effects_copy(node->fx, buffer_slice(&steps));
-    buffer_close(&steps);
-    return result;
+    return effects_copy(node->fx, buffer_slice(&steps));
 }
 
 /* --- committing and reverting */
@@ -470,7 +464,7 @@ void node_copy_rechunk(struct node *node, struct working_copy *copy)
     struct txn_part part = node_copy_part(copy);
     uint64_t version = copy->version, base_version = copy->base_version;
     struct txn_replica replica;
-    struct buffer answers;
+    buffer_auto answers = {0};
     struct blob *now;
 
     if (!node_replica_snapshot(node, &part, &replica) || !replica.has_chunks ||
@@ -488,7 +482,6 @@ void node_copy_rechunk(struct node *node, struct working_copy *copy)
         blob_drop(&now);
         now = updated;
     }
-    buffer_close(&answers);
     if (!now)
         return;
     copy_set(node->state.txns->copies, copy, replica.value);

@@ -59,13 +59,12 @@ static void audit_path(struct edge_conn *conn, const char *pattern, struct slice
     size_t around = pattern[start] ? start + strlen(strrchr(pattern, '}') + 1) : path.size;
     struct slice raw =
         path.size > around ? slice_of(path.data + start, path.size - around) : SLICE_NONE;
-    struct buffer text = {.max = raw.size + 1};
+    buffer_auto text = {.max = raw.size + 1};
     struct slice decoded;
 
     if (!buffer_reserve(&text, text.max) || !edge_percent_decode(&text, raw, '+', &decoded))
         decoded = raw;
     edge_audit_target(conn, decoded);
-    buffer_close(&text);
 }
 
 /* Adds the settings to the target that can destroy data or stop clients. */
@@ -196,8 +195,7 @@ static json_t *audit_page(const struct http_slot *slot, json_t *found, struct sl
     if (!ids)
         return NULL;
     date_rfc3339(slot->modified, since);
-    json_object_foreach(found, id, entry)
-    {
+    json_object_foreach (found, id, entry) {
         const char *last = json_string_value(json_object_get(entry, "last"));
 
         if (slice_compare(slice_text(id), slot->filter) > 0 && last && strcmp(last, since) >= 0 &&

@@ -170,7 +170,7 @@ static enum edge_problem batch_read_all(struct edge_batch *batch, struct edge_co
     bool is_packed = http_slot_at(&conn->ring, conn->number)->sends_msgpack;
     enum status status = STATUS_OK;
     enum edge_problem problem;
-    edge_buffer_auto text = {.max = BATCH_SIZE_MAX};
+    buffer_auto text = {.max = BATCH_SIZE_MAX};
 
     if (is_packed)
         status = edge_msgpack_read(body, &text);
@@ -279,8 +279,7 @@ static const struct batch_verb *batch_verb(struct edge_call *call, json_t *op)
             verb = &BATCH_VERBS[i];
     if (!verb)
         return edge_call_null(call, PROBLEM_BAD_REQUEST, "`op` must be get, put, delete or crdt");
-    json_object_foreach(op, name, value)
-    {
+    json_object_foreach (op, name, value) {
         if (edge_words_have(verb->fields, slice_text(name)) &&
             (json_is_string(value) || strcmp(name, "update") == 0))
             continue;
@@ -389,7 +388,7 @@ static bool batch_call(struct edge_conn *conn, struct http_slot *slot)
                              .is_trusted = conn->is_trusted};
     const struct batch_verb *verb = batch_verb(&call, batch->op);
     char once[EDGE_MADE_KEY_SIZE];
-    edge_buffer_auto target = {.max = EDGE_HEAD_MAX};
+    buffer_auto target = {.max = EDGE_HEAD_MAX};
     struct slice data;
     bool is_good;
 
@@ -544,8 +543,8 @@ static json_t *batch_result(const struct result *result)
 void edge_batch_reply(struct edge_answer *answer, const struct result *result)
 {
     bool is_missing = result->kind == OP_GET && result->status == STATUS_MISSING;
-    edge_buffer_auto text = {.max = EDGE_REPLY_MAX};
-    json_t *body;
+    buffer_auto text = {.max = EDGE_REPLY_MAX};
+    json_auto_t *body = NULL;
 
     if (result->status == STATUS_TYPE ||
         (result->kind == OP_GET && result->types & ~(1u << TYPE_VALUE))) {
@@ -560,5 +559,4 @@ void edge_batch_reply(struct edge_answer *answer, const struct result *result)
     edge_batch_chunk(answer, &text,
                      (answer->slot->part == 1 || buffer_append(&text, ",", 1)) &&
                          edge_json_dump(&text, body));
-    json_decref(body);
 }

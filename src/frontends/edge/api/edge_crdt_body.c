@@ -126,7 +126,7 @@ static bool body_register(struct edge_changes *changes, const json_t *update, en
 static bool body_hll(struct edge_changes *changes, const json_t *update)
 {
     json_t *add = body_only(changes, update, "add"), *item;
-    edge_buffer_auto arg = {.max = CRDT_CHANGES_MAX * (2 + KEY_SIZE_MAX)};
+    buffer_auto arg = {.max = CRDT_CHANGES_MAX * (2 + KEY_SIZE_MAX)};
     bool is_good = json_is_array(add);
     size_t i;
 
@@ -135,8 +135,7 @@ static bool body_hll(struct edge_changes *changes, const json_t *update)
     if (!is_good)
         return edge_call_invalid(changes->call,
                                  "the `add` field of an hll must be a list of strings", NULL);
-    json_array_foreach(add, i, item)
-    {
+    json_array_foreach (add, i, item) {
         uint8_t size[2] = {(uint8_t)(json_string_length(item) >> 8),
                            (uint8_t)json_string_length(item)};
 
@@ -170,8 +169,7 @@ static bool body_members(struct edge_changes *changes, const json_t *list, enum 
     if (list && !json_is_array(list))
         return edge_call_invalid(
             changes->call, "the `add` and `remove` fields of a set must be lists of strings", NULL);
-    json_array_foreach(list, i, item)
-    {
+    json_array_foreach (list, i, item) {
         if (!json_is_string(item))
             return edge_call_invalid(changes->call, "set members must be strings", NULL);
         if (!edge_crdt_member(changes, type, edge_json_slice(item)))
@@ -188,9 +186,10 @@ static bool body_overlaps(const json_t *add, const json_t *remove)
     bool is_found = false;
     size_t i;
 
-    json_array_foreach(add, i, item) edge_json_put(added, json_string_value(item), json_true());
-    json_array_foreach(remove, i, item) is_found =
-        is_found || json_object_get(added, json_string_value(item));
+    json_array_foreach (add, i, item)
+        edge_json_put(added, json_string_value(item), json_true());
+    json_array_foreach (remove, i, item)
+        is_found = is_found || json_object_get(added, json_string_value(item));
     return is_found;
 }
 
@@ -252,13 +251,11 @@ static bool body_map(struct edge_changes *changes, const json_t *update)
                                  "a map takes {\"update\":{field: ...},\"remove\":[field]}", NULL);
     if (++changes->place.depth > CRDT_LEVELS_MAX)
         return edge_call_invalid(changes->call, "maps nest at most 8 levels deep", NULL);
-    json_object_foreach(fields, field, item)
-    {
+    json_object_foreach (fields, field, item) {
         if (!body_field(changes, slice_text(field), item))
             return false;
     }
-    json_array_foreach(remove, i, item)
-    {
+    json_array_foreach (remove, i, item) {
         if (!json_is_string(item) || json_object_get(fields, json_string_value(item)))
             return edge_call_invalid(changes->call,
                                      "fields to remove must be strings, and cannot also be updated",

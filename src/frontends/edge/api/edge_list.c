@@ -144,8 +144,7 @@ static void edge_list_lines(struct edge_answer *answer, json_t *body)
     bool is_good = true;
     size_t i;
 
-    json_array_foreach(json_object_get(body, "prefixes"), i, line)
-    {
+    json_array_foreach (json_object_get(body, "prefixes"), i, line) {
         json_t *code = json_array_get(json_object_get(body, "prefixes_b64"), i);
 
         edge_json_add(items,
@@ -155,7 +154,8 @@ static void edge_list_lines(struct edge_answer *answer, json_t *body)
     edge_json_add(items, json_pack("{s:O, s:O}", "next", json_object_get(body, "next"), "cursor",
                                    json_object_get(body, "cursor")));
     buffer_init(&text, EDGE_REPLY_MAX);
-    json_array_foreach(items, i, line) is_good = is_good && edge_json_dump(&text, line);
+    json_array_foreach (items, i, line)
+        is_good = is_good && edge_json_dump(&text, line);
     EDGE_PUT(&answer->out, "Content-Type: application/x-ndjson\r\n");
     edge_answer_buffer(answer, &text, is_good);
     json_decref(body);

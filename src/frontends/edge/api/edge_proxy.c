@@ -261,8 +261,7 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
 
     if (!json)
         return VERDICT_FAULT;
-    json_object_foreach(json, name, value)
-    {
+    json_object_foreach (json, name, value) {
         wrong = edge_proxy_option_is(name) ? edge_proxy_option_read(name, value, &route, &lists)
                                            : proxy_field(name, value, &route);
         if (wrong)

@@ -124,7 +124,7 @@ json_t *edge_redis_value(struct slice body, bool *is_long)
 {
     struct redis_rooms *rooms = NULL;
     struct redis_edit edit = {.alloc = redis_room_new, .context = &rooms};
-    struct buffer reply;
+    buffer_auto reply = {0};
     struct reader in;
     json_t *json = NULL;
 
@@ -133,7 +133,6 @@ json_t *edge_redis_value(struct slice body, bool *is_long)
         in = reader_over(slice_of(reply.data, reply.size));
         json = redis_json(&in, REDIS_DEPTH, is_long);
     }
-    buffer_close(&reply);
     while (rooms) {
         struct redis_rooms *next = rooms->next;
 
@@ -203,7 +202,7 @@ static bool redis_command(struct edge_call *call, const json_t *words, struct bu
 static bool redis_expected(struct edge_call *call, const json_t *item, struct buffer *reply)
 {
     char head[32] = "_\r\n";
-    struct buffer kept;
+    buffer_auto kept = {0};
     struct slice bytes;
     bool is_good;
 
@@ -221,7 +220,6 @@ static bool redis_expected(struct edge_call *call, const json_t *item, struct bu
         is_good = buffer_append(reply, head, strlen(head)) &&
                   buffer_append(reply, bytes.data, bytes.size) && buffer_append(reply, "\r\n", 2);
     }
-    buffer_close(&kept);
     return is_good;
 }
 
@@ -230,14 +228,13 @@ static bool redis_expect(struct edge_call *call, const json_t *item, struct buff
 {
     struct edit_step step = {.kind = EDIT_IF_REPLY,
                              .flags = json_is_true(item) ? EDIT_NX : EDIT_BY_VALUE};
-    struct buffer reply;
+    buffer_auto reply = {0};
     bool is_good;
 
     buffer_init(&reply, VALUE_SIZE_MAX);
     is_good = redis_expected(call, item, &reply);
     step.text = slice_of(reply.data, reply.size);
     is_good = is_good && edit_append(steps, &step);
-    buffer_close(&reply);
     if (!is_good)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                               "an expected reply must be a string, {\"b64\":\"...\"}, a number, "
@@ -256,8 +253,7 @@ static enum edge_verdict redis_compile(struct edge_call *call, const json_t *lis
 
     if (call->slot->is_echo && !edit_append(steps, &absent))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
-    json_array_foreach(list, i, words)
-    {
+    json_array_foreach (list, i, words) {
         if (!redis_command(call, words, steps) ||
             (i < json_array_size(expect) && !redis_expect(call, json_array_get(expect, i), steps)))
             return VERDICT_FAULT;
@@ -343,7 +339,8 @@ static void redis_refuse(struct edge_answer *answer, const struct result *result
 
 void edge_redis_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body, *results;
+    json_auto_t *body = NULL;
+    json_t *results;
     struct reader in;
 
     if (result->status == STATUS_TYPE) {
@@ -369,7 +366,6 @@ void edge_redis_reply(struct edge_answer *answer, const struct result *result)
         struct reader reply = reader_over(done.text);
 
         if (done.kind == ANSWER_STOP) {
-            json_decref(body);
             redis_refuse(answer, result, STATUS_PRECONDITION);
             return;
         }

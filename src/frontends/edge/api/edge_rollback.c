@@ -36,8 +36,7 @@ static enum edge_verdict rollback_check_fields(struct edge_call *call, json_t *b
     const json_t *value;
     unsigned names = 0;
 
-    json_object_foreach(body, name, value)
-    {
+    json_object_foreach (body, name, value) {
         bool is_flag = strcmp(name, "dry_run") == 0 || strcmp(name, "wait") == 0;
 
         if (!edge_words_have(ROLLBACK_FIELDS, slice_text(name)))
@@ -62,7 +61,7 @@ static enum edge_verdict rollback_read_name(struct edge_call *call, const json_t
 {
     struct rollback_request *request = call->slot->route_data;
     struct slice key = edge_json_slice(plain);
-    edge_buffer_auto decoded = {.max = EDGE_JSON_SIZE_MAX};
+    buffer_auto decoded = {.max = EDGE_JSON_SIZE_MAX};
     enum edge_verdict verdict = VERDICT_OP;
 
     if (coded && !edge_base64_plain(&decoded, edge_json_slice(coded), &key))

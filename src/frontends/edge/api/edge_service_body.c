@@ -50,8 +50,7 @@ static bool draft_object(struct draft *draft, const json_t *object,
 
     if (!json_is_object(object))
         return draft_refuse(draft, "", "an object");
-    json_object_foreach((json_t *)(uintptr_t)object, name, value)
-    {
+    json_object_foreach ((json_t *)(uintptr_t)object, name, value) {
         const struct draft_field *field = fields;
 
         edge_text_copy(text, sizeof text, slice_text(name));
@@ -192,8 +191,7 @@ static bool check_headers(struct draft *draft, const json_t *value)
 
     if (!json_is_object(value))
         return false;
-    json_object_foreach((json_t *)(uintptr_t)value, name, given)
-    {
+    json_object_foreach ((json_t *)(uintptr_t)value, name, given) {
         struct slice text = edge_json_slice(given);
 
         if (!name[0] || strspn(name, token) != strlen(name) || !json_is_string(given) ||
@@ -374,8 +372,7 @@ static bool take_meta(struct draft *draft, const json_t *value)
 
     if (!json_is_object(value) || json_object_size(value) > META_MAX)
         return false;
-    json_object_foreach((json_t *)(uintptr_t)value, name, given)
-    {
+    json_object_foreach ((json_t *)(uintptr_t)value, name, given) {
         struct slice text = edge_json_slice(given);
 
         if (!name[0] || strlen(name) > META_NAME_MAX || !edge_is_utf8(slice_text(name)) ||

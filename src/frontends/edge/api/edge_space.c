@@ -236,8 +236,7 @@ enum edge_verdict edge_space_body(struct edge_call *call, struct slice body)
 
     call->op->space.settings =
         (struct space_settings){.is_moving = call->op->space.settings.is_moving};
-    json_object_foreach(json, name, value)
-    {
+    json_object_foreach (json, name, value) {
         if (!space_field(call, name, value))
             return VERDICT_FAULT;
     }

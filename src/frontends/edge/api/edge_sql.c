@@ -50,8 +50,7 @@ static enum edge_verdict sql_check(struct edge_call *call, json_t *request)
     const char *name;
     json_t *value;
 
-    json_object_foreach(request, name, value)
-    {
+    json_object_foreach (request, name, value) {
         bool is_params = strcmp(name, "params") == 0;
         char text[40];
 
@@ -194,7 +193,7 @@ void edge_sql_reply(struct edge_answer *answer, const struct result *result)
 {
     bool is_lines = answer->slot->is_lines;
     struct edge_fault fault;
-    edge_buffer_auto text = {.max = EDGE_OUTPUT_MAX};
+    buffer_auto text = {.max = EDGE_OUTPUT_MAX};
     struct edge_out out;
 
     if (result->status != STATUS_OK)

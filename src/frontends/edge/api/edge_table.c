@@ -90,8 +90,7 @@ static void watch_tell(struct edge_answer *answer, const struct table *table, ui
         return;
     }
     events = edge_table_events(table, answer->slot->prefix, watch->next - 1);
-    json_array_foreach(events, i, event)
-    {
+    json_array_foreach (events, i, event) {
         json_auto_t *name = json_incref(json_object_get(event, "event"));
         json_t *id = json_object_get(event, "revision");
         json_t *next = json_object_get(json_array_get(events, i + 1), "revision");

@@ -63,8 +63,7 @@ static bool tokens_scopes(const json_t *value, uint8_t *scopes)
     const json_t *name;
     size_t at;
 
-    json_array_foreach(value, at, name)
-    {
+    json_array_foreach (value, at, name) {
         uint8_t bit = 0;
 
         for (unsigned i = 0; i < 4; i++)
@@ -131,8 +130,7 @@ enum edge_verdict edge_tokens_body(struct edge_call *call, struct slice body)
     if (!json)
         return VERDICT_FAULT;
     call->op->tokens.step = TOKENS_CREATE;
-    json_object_foreach(json, name, value)
-    {
+    json_object_foreach (json, name, value) {
         if ((wrong = tokens_field(call, name, value)))
             return edge_call_fault(call, PROBLEM_BAD_REQUEST, "the field \"",
                                    edge_text_copy(field, sizeof field, slice_text(name)),

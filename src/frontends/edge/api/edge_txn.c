@@ -254,8 +254,7 @@ static bool txn_list(struct txn_in *in, const json_t *list,
     if (list && (!json_is_array(list) || json_array_size(list) > TABLE_OPS_MAX))
         return edge_call_invalid(
             in->call, "`if`, `then` and `else` must be lists of up to 128 objects", NULL);
-    json_array_foreach(list, i, part)
-    {
+    json_array_foreach (list, i, part) {
         if (!json_is_object(part))
             return edge_call_invalid(
                 in->call, "`if`, `then` and `else` must be lists of up to 128 objects", NULL);

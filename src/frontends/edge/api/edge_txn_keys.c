@@ -79,8 +79,7 @@ static bool keys_sort(struct edge_call *call, json_t *documents, const json_t *w
         if (items && (!json_is_array(items) || json_array_size(items) > TABLE_OPS_MAX))
             return edge_call_invalid(
                 call, "`if`, `then` and `else` must be lists of up to 128 objects", NULL);
-        json_array_foreach(items, i, item)
-        {
+        json_array_foreach (items, i, item) {
             bool is_table = json_object_get(item, "table") != NULL;
             json_t *copy, *document = keys_document(call, documents, item, is_table);
 
@@ -180,13 +179,12 @@ static bool keys_act(struct edge_call *call, const json_t *item, struct buffer *
 static bool keys_steps(struct edge_call *call, const json_t *items, bool is_test,
                        struct writer *out)
 {
-    edge_buffer_auto bytes = {.max = VALUE_SIZE_MAX};
+    buffer_auto bytes = {.max = VALUE_SIZE_MAX};
     const json_t *item;
     bool is_good = true;
     size_t i;
 
-    json_array_foreach(items, i, item)
-    {
+    json_array_foreach (items, i, item) {
         struct edit_step step = {.kind = EDIT_GET};
 
         is_good = is_good && (is_test ? keys_test : keys_act)(call, item, &bytes, &step);
@@ -239,8 +237,7 @@ static bool keys_request(struct edge_call *call, json_t *documents, size_t size,
     json_t *document;
     unsigned at = 0;
 
-    json_object_foreach(documents, id, document)
-    {
+    json_object_foreach (documents, id, document) {
         if (!is_good)
             break;
         order->is_table[at++] = id[0] == 't';

@@ -74,14 +74,13 @@ static json_t *audit_json(const struct edge *edge, const struct audit_entry *ent
 static void audit_report(struct edge *edge, enum edge_audit_event event,
                          const struct audit_entry *entry)
 {
-    json_t *json = audit_json(edge, entry);
+    json_auto_t *json = audit_json(edge, entry);
     char *text = json_dumps(json, JSON_COMPACT | JSON_ENSURE_ASCII);
 
     if (event == AUDIT_LOST)
         metric_add(edge->config.metrics[0], METRIC_AUDIT_LOST, entry->count - entry->stored);
     if (edge->config.audit)
         edge->config.audit(edge->config.context, event, text ? text : entry->action);
-    json_decref(json);
     free(text);
 }
 
@@ -322,7 +321,7 @@ void edge_audit_recent(const struct edge *edge, json_t *entries)
 static bool audit_write_next(struct edge_audit *audit)
 {
     struct audit_entry *entry = NULL;
-    json_t *json;
+    json_auto_t *json = NULL;
     bool is_good;
 
     list_each (struct audit_entry, other, &audit->entries, in_entries)
@@ -337,7 +336,6 @@ static bool audit_write_next(struct edge_audit *audit)
     audit->body.size = 0;
     json = audit_json(audit->edge, entry);
     is_good = json && edge_json_dump(&audit->body, json);
-    json_decref(json);
     audit->flow.op = (struct op){
         .kind = OP_PUT,
         .consistency = CONSISTENCY_QUORUM,

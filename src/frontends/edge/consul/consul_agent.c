@@ -117,8 +117,7 @@ void consul_own_checks_reply(struct edge_answer *answer, const struct result *re
             consul_checks(answer->edge, catalog_at(own->catalog, i), checks);
     if (catalog_node(own->catalog, own->id8))
         consul_checks(answer->edge, catalog_node(own->catalog, own->id8), checks);
-    json_array_foreach(checks, at, check)
-    {
+    json_array_foreach (checks, at, check) {
         if (consul_filter_fits(consul_ask_of(answer->slot)->filter, check))
             (void)json_object_set(body, json_string_value(json_object_get(check, "CheckID")),
                                   check);

@@ -35,14 +35,11 @@ static void services_merge(json_t *known, const json_t *tags)
     const json_t *tag, *other;
     size_t i, k;
 
-    json_array_foreach(tags, i, tag)
-    {
+    json_array_foreach (tags, i, tag) {
         bool is_known = false;
 
-        json_array_foreach(known, k, other)
-        {
+        json_array_foreach (known, k, other)
             is_known |= json_equal(tag, other);
-        }
         if (!is_known)
             (void)json_array_append(known, (json_t *)tag);
     }
@@ -108,10 +105,8 @@ void consul_node_services_reply(struct edge_answer *answer, const struct result 
     const char *id;
 
     (void)result;
-    json_object_foreach(services, id, service)
-    {
+    json_object_foreach (services, id, service)
         (void)json_array_append(list, service);
-    }
     consul_show(answer,
                 json_pack("{s:o,s:o}", "Node", home ? consul_node(answer->edge, home) : json_null(),
                           "Services", list));

@@ -42,8 +42,7 @@ json_t *consul_field(const json_t *object, const char *name)
     const char *key;
     json_t *value;
 
-    json_object_foreach((json_t *)object, key, value)
-    {
+    json_object_foreach ((json_t *)object, key, value) {
         if (is_named(key, name) && !json_is_null(value))
             return value;
     }
@@ -141,8 +140,7 @@ static bool definition_headers(struct edge_call *call, const json_t *json, struc
     json_t *fields = consul_field(json, "Header"), *values;
     const char *name;
 
-    json_object_foreach(fields, name, values)
-    {
+    json_object_foreach (fields, name, values) {
         if (!json_is_array(values) && !json_is_null(values))
             return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
                                "each field of Header must be a list of strings");

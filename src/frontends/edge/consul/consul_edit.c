@@ -178,10 +178,8 @@ static void draft_write_meta(struct consul_draft *draft, struct writer *out)
     char *extra;
 
     (void)json_object_del(draft->meta, CONSUL_EXTRA);
-    json_object_foreach(draft->meta, name, value)
-    {
+    json_object_foreach (draft->meta, name, value)
         service_meta_write(name, edge_json_slice(value), out);
-    }
     if (json_object_size(draft->checks.notes) > 0)
         (void)json_object_set(draft->extra, "Notes", draft->checks.notes);
     else

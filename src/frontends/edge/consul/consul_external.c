@@ -72,8 +72,7 @@ static bool external_is_map(json_t *map)
     const char *name;
     json_t *value;
 
-    json_object_foreach(map, name, value)
-    {
+    json_object_foreach (map, name, value) {
         if (!json_is_string(value) || strlen(name) > UINT8_MAX || strcmp(name, CONSUL_EXTRA) == 0)
             return false;
     }
@@ -129,8 +128,7 @@ static enum edge_verdict external_service(struct edge_call *call, const struct e
     const char *name;
 
     (void)json_object_set(json, "Name", consul_field(given, "Service"));
-    json_object_foreach(given, name, value)
-    {
+    json_object_foreach (given, name, value) {
         if (value != consul_field(given, "Check") && value != consul_field(given, "Checks") &&
             value != consul_field(given, "Name"))
             (void)json_object_set(json, name, value);

@@ -235,8 +235,7 @@ static bool value_has(const json_t *value, const struct lexeme *lexeme)
     if (json_is_string(value))
         return memmem(json_string_value(value), json_string_length(value), lexeme->text,
                       lexeme->size) != NULL;
-    json_array_foreach(value, i, item)
-    {
+    json_array_foreach (value, i, item) {
         if (value_equals(item, lexeme))
             return true;
     }
@@ -274,8 +273,7 @@ static bool path_fits(const json_t *value, const char *path, const struct condit
     if (!*path)
         return condition_holds(condition, value);
     if (json_is_array(value)) {
-        json_array_foreach(value, i, item)
-        {
+        json_array_foreach (value, i, item) {
             if (path_fits(item, path, condition))
                 return true;
         }

@@ -48,10 +48,8 @@ static void checks_keep(const struct edge_answer *answer, json_t *into, json_t *
     json_t *check;
     size_t i;
 
-    json_array_foreach(checks, i, check)
-    {
+    json_array_foreach (checks, i, check)
         consul_keep(answer, into, json_incref(check));
-    }
     json_decref(checks);
 }
 
@@ -116,8 +114,7 @@ void consul_state_reply(struct edge_answer *answer, const struct result *result)
     (void)result;
     while ((home = consul_home_next(answer->edge, &at, true))) {
         all = consul_home_matches(answer, home) ? checks_at(answer->edge, home) : NULL;
-        json_array_foreach(all, i, check)
-        {
+        json_array_foreach (all, i, check) {
             const char *status = json_string_value(json_object_get(check, "Status"));
 
             if (slice_equal(state, slice_text("any")) || slice_equal(state, slice_text(status)))

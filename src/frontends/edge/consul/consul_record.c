@@ -102,8 +102,7 @@ static enum record_health record_health(const struct edge *edge, const json_t *r
     size_t i;
 
     for (size_t list = 0; list < 2; list++)
-        json_array_foreach(json_object_get(shown, lists[list]), i, item)
-        {
+        json_array_foreach (json_object_get(shown, lists[list]), i, item) {
             enum record_health health;
 
             *id = edge_json_slice(list == 0 ? item : json_object_get(item, "ID"));
@@ -170,8 +169,7 @@ enum consul_verdict consul_record_judge(const struct edge *edge, const json_t *r
         return SESSION_ALIVE;
     if (id8 == edge->config.id8)
         return health == RECORD_PENDING ? SESSION_ALIVE : SESSION_FAILED;
-    json_array_foreach(json_object_get(record, "checks"), i, seen)
-    {
+    json_array_foreach (json_object_get(record, "checks"), i, seen) {
         if (record_has_newer_failure(edge, id8, seen))
             return SESSION_FAILED;
     }
@@ -219,8 +217,7 @@ static bool record_checks(struct edge_call *call, const json_t *given, json_t *s
     if (given && (!json_is_array(given) || json_array_size(given) > SESSION_CHECKS_MAX))
         return edge_call_invalid(call, "the checks of a session must be lists of at most 32 items",
                                  NULL);
-    json_array_foreach(given, i, item)
-    {
+    json_array_foreach (given, i, item) {
         json_t *id = is_service ? consul_field(item, "id") : item;
 
         if (!json_is_string(id))

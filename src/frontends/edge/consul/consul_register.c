@@ -49,8 +49,7 @@ static bool register_tags(struct edge_call *call, const json_t *json, struct wri
 
     if (tags && !json_is_array(tags))
         return register_fail(call, "Tags", " must be a list of strings");
-    json_array_foreach(tags, i, tag)
-    {
+    json_array_foreach (tags, i, tag) {
         if (!json_is_string(tag) || json_string_length(tag) > UINT8_MAX)
             return register_fail(call, "Tags", " must be strings of at most 255 bytes");
         write_u8(out, (uint8_t)json_string_length(tag));
@@ -63,7 +62,8 @@ static bool register_tags(struct edge_call *call, const json_t *json, struct wri
  * under the metadata key CONSUL_EXTRA, if any of them differs from its default. */
 static bool register_extra(struct edge_call *call, const json_t *json, struct lists *lists)
 {
-    json_t *tagged = consul_field(json, "TaggedAddresses"), *extra, *value;
+    json_auto_t *extra = NULL;
+    json_t *tagged = consul_field(json, "TaggedAddresses"), *value;
     const char *name;
     uint16_t warning = 1;
     char *text;
@@ -81,8 +81,7 @@ static bool register_extra(struct edge_call *call, const json_t *json, struct li
         edge_json_put(extra, "Notes", json_incref(lists->checks.notes));
     if (json_object_size(tagged) > 0)
         edge_json_put(extra, "TaggedAddresses", json_object());
-    json_object_foreach(tagged, name, value)
-    {
+    json_object_foreach (tagged, name, value) {
         const char *address = json_string_value(consul_field(value, "Address"));
 
         edge_json_put(json_object_get(extra, "TaggedAddresses"), name,
@@ -93,7 +92,6 @@ static bool register_extra(struct edge_call *call, const json_t *json, struct li
     if (text)
         service_meta_write(CONSUL_EXTRA, slice_text(text), &lists->meta);
     free(text);
-    json_decref(extra);
     return true;
 }
 
@@ -104,8 +102,7 @@ static bool register_meta(struct edge_call *call, const json_t *json, struct wri
 
     if (meta && !json_is_object(meta))
         return register_fail(call, "Meta", " must be an object of strings");
-    json_object_foreach(meta, name, value)
-    {
+    json_object_foreach (meta, name, value) {
         if (!json_is_string(value) || strlen(name) > UINT8_MAX ||
             json_string_length(value) > UINT16_MAX)
             return register_fail(call, "Meta",
@@ -148,16 +145,13 @@ static bool register_checks(struct edge_call *call, const json_t *json,
     if (!json_is_array(many) && (json_object_size(many) > 0 || json_string_length(many) > 0))
         return register_fail(call, "Checks", " must be a list of objects");
     all->count = has_one;
-    json_array_foreach(many, i, check)
-    {
+    json_array_foreach (many, i, check)
         all->count += !consul_definition_is_empty(check);
-    }
     if (all->count > SERVICE_CHECKS_MAX)
         return register_fail(call, "a service", " may have at most 16 checks");
     if (has_one && !consul_definition(call, one, all))
         return false;
-    json_array_foreach(many, i, check)
-    {
+    json_array_foreach (many, i, check) {
         if (!consul_definition_is_empty(check) && !consul_definition(call, check, all))
             return false;
     }

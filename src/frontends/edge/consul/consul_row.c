@@ -161,7 +161,8 @@ static json_t *row_tagged(const struct service *service, json_t *extra)
 /* Adds the metadata and the fields stored in it (consul_register.c), under these four names. */
 static void row_meta(const struct service *service, const char *const names[4], json_t *row)
 {
-    json_t *meta = edge_json_pairs(service->meta), *extra = consul_extra(service);
+    json_auto_t *extra = consul_extra(service);
+    json_t *meta = edge_json_pairs(service->meta);
     json_t *warning = json_object_get(extra, "Warning");
 
     (void)json_object_del(meta, CONSUL_EXTRA);
@@ -172,7 +173,6 @@ static void row_meta(const struct service *service, const char *const names[4], 
                             warning ? json_integer_value(warning) : service->weight > 0));
     edge_json_put(row, names[3],
                   json_boolean(json_is_true(json_object_get(extra, "EnableTagOverride"))));
-    json_decref(extra);
 }
 
 static void row_indexes(const struct catalog_instance *instance, json_t *row)

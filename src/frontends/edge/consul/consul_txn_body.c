@@ -197,8 +197,7 @@ static bool body_verb(struct edge_call *call, const json_t *item, struct consul_
 {
     const json_t *kv = consul_field(item, "kv");
     struct slice name, key, code, session, value = SLICE_NONE;
-    struct buffer bytes;
-    bool is_valid;
+    buffer_auto bytes = {0};
 
     if (!json_is_object(kv) || consul_field(item, "node") || consul_field(item, "service") ||
         consul_field(item, "check"))
@@ -220,11 +219,9 @@ static bool body_verb(struct edge_call *call, const json_t *item, struct consul_
         !body_number(call, consul_field(kv, "index"), &verb->index))
         return false;
     buffer_init(&bytes, 2 * (size_t)VALUE_SIZE_MAX);
-    is_valid = (code.size == 0 || edge_base64_plain(&bytes, code, &value) ||
-                body_refuse(call, PROBLEM_BAD_REQUEST, "Value must be base64")) &&
-               body_fill(call, verb, key, value, session);
-    buffer_close(&bytes);
-    return is_valid;
+    return (code.size == 0 || edge_base64_plain(&bytes, code, &value) ||
+            body_refuse(call, PROBLEM_BAD_REQUEST, "Value must be base64")) &&
+           body_fill(call, verb, key, value, session);
 }
 
 static bool body_verbs(struct edge_call *call, const json_t *list, struct consul_txn *txn)
@@ -278,7 +275,7 @@ enum edge_verdict consul_txn(struct edge_call *call)
 enum edge_verdict consul_txn_body(struct edge_call *call, struct slice body)
 {
     struct consul_txn *txn = consul_ask_of(call->slot)->keys.txn;
-    struct buffer text;
+    buffer_auto text = {0};
     json_auto_t *json = NULL;
 
     buffer_init(&text, 2 * (size_t)VALUE_SIZE_MAX);
@@ -286,7 +283,6 @@ enum edge_verdict consul_txn_body(struct edge_call *call, struct slice body)
         json = edge_json_read(call, slice_of(text.data, text.size));
     else
         (void)body_refuse(call, PROBLEM_OVERLOADED, "out of memory");
-    buffer_close(&text);
     if (!json || !body_verbs(call, json_object_get(json, "ops"), txn))
         return VERDICT_FAULT;
     call->slot->is_dry_run = txn->is_done = txn->verb_count == 0;

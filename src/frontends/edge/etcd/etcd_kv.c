@@ -60,7 +60,7 @@ static enum edge_verdict kv_ask(struct edge_call *call, const struct table_op *a
         .range = act->range, .field = TABLE_VERSION, .relation = TABLE_GREATER};
     size_t size = 256 + 2 * act->range.from.size + act->range.to.size + act->value.size;
     struct etcd_ask *asked = etcd_ask_new(call, 1);
-    edge_buffer_auto room = {.max = ETCD_BODY_MAX * 2};
+    buffer_auto room = {.max = ETCD_BODY_MAX * 2};
     struct table_builder ask;
 
     if (!asked)

@@ -140,7 +140,7 @@ enum edge_verdict etcd_txn(struct edge_call *call, struct slice body)
 {
     enum edge_verdict verdict = VERDICT_FAULT;
     size_t size = 4 * body.size + 256; /* the shortest test or act has a quarter of its size */
-    edge_buffer_auto room = {.max = 4 * ETCD_BODY_MAX + 256};
+    buffer_auto room = {.max = 4 * ETCD_BODY_MAX + 256};
     SCRATCH struct txn txn;
 
     if (etcd_in_open(&txn.in, call, body) &&

@@ -21,7 +21,7 @@
 static void watch_message(struct edge_answer *answer, const char *name, json_t *content)
 {
     json_auto_t *message = EDGE_JSON({name, content});
-    edge_buffer_auto text = {.max = EDGE_REPLY_MAX};
+    buffer_auto text = {.max = EDGE_REPLY_MAX};
 
     if (edge_json_dump(&text, message))
         edge_stream_chunk(answer, slice_of(text.data, text.size));

@@ -70,7 +70,8 @@ static int cert_compare(const void *a, const void *b)
 
 void edge_certs_list_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *by_name, *rows, *row;
+    json_auto_t *by_name = NULL;
+    json_t *rows, *row;
     const char **names, *name;
     size_t count = 0;
 
@@ -81,15 +82,12 @@ void edge_certs_list_reply(struct edge_answer *answer, const struct result *resu
     certs_each(((struct certs_flow *)answer->slot->route_data)->certs, cert_show, by_name);
     names = malloc(json_object_size(by_name) * sizeof *names + 1);
     ensure(names);
-    json_object_foreach(by_name, name, row)
-    {
+    json_object_foreach (by_name, name, row)
         names[count++] = name;
-    }
     qsort(names, count, sizeof *names, cert_compare);
     for (size_t i = 0; i < count; i++)
         (void)json_array_append(rows, json_object_get(by_name, names[i]));
     free(names);
-    json_decref(by_name);
     edge_json_reply(answer, 200, NULL, json_pack("{s:o}", "certificates", rows));
 }
 

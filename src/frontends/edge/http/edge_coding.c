@@ -120,7 +120,7 @@ static size_t coding_gzip(uint8_t *into, size_t room, struct slice body)
 void edge_answer_coded(struct edge_answer *answer, enum edge_coding coding, struct slice body)
 {
     size_t room = ZSTD_compressBound(body.size) + CODING_SIZE_MIN, size; /* gzip: 5 in 16 K more */
-    struct buffer packed;
+    buffer_auto packed = {0};
     uint8_t *data;
 
     buffer_init(&packed, room);
@@ -134,7 +134,6 @@ void edge_answer_coded(struct edge_answer *answer, enum edge_coding coding, stru
     } else {
         answer->out.is_full = true; /* no memory: the connection is cut */
     }
-    buffer_close(&packed);
 }
 
 void edge_answer_document(struct edge_answer *answer, struct slice body)

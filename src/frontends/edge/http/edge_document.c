@@ -87,7 +87,7 @@ static json_t *json_parse(struct edge_call *call, struct slice body)
 
 json_t *edge_json_read(struct edge_call *call, struct slice body)
 {
-    edge_buffer_auto text = {.max = BATCH_SIZE_MAX};
+    buffer_auto text = {.max = BATCH_SIZE_MAX};
     json_t *json = NULL;
 
     if (!call->slot || !call->slot->sends_msgpack)
@@ -106,8 +106,7 @@ const char *edge_json_unknown(const json_t *object, const char *names)
     const char *name;
     json_t *value;
 
-    json_object_foreach((json_t *)(uintptr_t)object, name, value)
-    {
+    json_object_foreach ((json_t *)(uintptr_t)object, name, value) {
         if (!edge_words_have(names, slice_text(name)))
             return name;
     }

@@ -14,10 +14,10 @@ void edge_file_prepare(const struct edge *edge, struct file_flow *flow, struct s
 
 bool edge_file_is_path(struct edge_fault *fault, struct slice path)
 {
-    json_t *text = json_stringn((const char *)path.data, path.size); /* NULL unless it is UTF-8 */
+    json_auto_t *text =
+        json_stringn((const char *)path.data, path.size); /* NULL unless it is UTF-8 */
     bool is_text = text && !memchr(path.data, 0, path.size) && !memchr(path.data, 1, path.size);
 
-    json_decref(text);
     if (path.size > KEY_SIZE_MAX)
         edge_fault_set(fault, PROBLEM_URI_TOO_LONG, "a path may have at most 1024 bytes", NULL);
     else if (path.size == 0 || !is_text)

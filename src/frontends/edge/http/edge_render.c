@@ -346,7 +346,7 @@ void edge_answer_fault(struct edge_answer *answer, const struct edge_fault *faul
 {
     const struct edge_routes *site = answer->slot->site;
     unsigned status = edge_problem_row(fault->problem)->status;
-    edge_buffer_auto body = {.max = EDGE_LINE_MAX * 8};
+    buffer_auto body = {.max = EDGE_LINE_MAX * 8};
     struct edge_out out;
 
     edge_trace_make(answer->edge, answer->slot); /* a problem always has one */

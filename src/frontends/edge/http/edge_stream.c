@@ -58,7 +58,7 @@ void edge_stream_chunk(struct edge_answer *answer, struct slice text)
 void edge_stream_event(struct edge_answer *answer, const char *name, json_t *id, json_t *data)
 {
     bool is_lines = answer->slot->is_lines;
-    struct buffer json, text;
+    buffer_auto json = {0}, text = {0};
     struct edge_out out;
 
     buffer_init(&json, EDGE_REPLY_MAX);
@@ -89,8 +89,6 @@ void edge_stream_event(struct edge_answer *answer, const char *name, json_t *id,
     } else {
         answer->out.is_full = true; /* no memory: the connection is cut */
     }
-    buffer_close(&text);
-    buffer_close(&json);
     json_decref(id);
     json_decref(data);
 }
@@ -110,7 +108,7 @@ void edge_stream_id(struct edge_answer *answer, json_t *id)
 void edge_stream_later(struct edge_answer *answer, const struct edge_fault *fault,
                        const struct result *result)
 {
-    edge_buffer_auto text = {.max = EDGE_LINE_MAX * 8};
+    buffer_auto text = {.max = EDGE_LINE_MAX * 8};
     struct edge_out out;
 
     edge_out_begin(&out, &text, 1024);
@@ -135,8 +133,8 @@ void edge_stream_beat(struct edge_answer *answer)
 void edge_batch_chunk(struct edge_answer *answer, const struct buffer *text, bool is_good)
 {
     size_t comma = answer->slot->part > 1;
-    edge_buffer_auto packed = {.max = EDGE_REPLY_MAX};
-    json_t *json;
+    buffer_auto packed = {.max = EDGE_REPLY_MAX};
+    json_auto_t *json = NULL;
 
     if (!is_good) {
         answer->out.is_full = true; /* no memory: the connection is cut */
@@ -151,13 +149,12 @@ void edge_batch_chunk(struct edge_answer *answer, const struct buffer *text, boo
         edge_stream_chunk(answer, slice_of(packed.data, packed.size));
     else
         answer->out.is_full = true;
-    json_decref(json);
 }
 
 void edge_batch_fault(struct edge_answer *answer, const struct edge_fault *fault,
                       const struct result *result)
 {
-    edge_buffer_auto text = {.max = EDGE_LINE_MAX * 8};
+    buffer_auto text = {.max = EDGE_LINE_MAX * 8};
     struct edge_out out;
 
     edge_out_begin(&out, &text, 1024);

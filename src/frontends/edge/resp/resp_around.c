@@ -244,7 +244,7 @@ static bool transfer_put_part(struct resp_call *call, struct slice ns, struct ed
                               const struct slice *args, uint32_t count)
 {
     struct txn_part part = {.ns = ns, .type = UPDATE_EDIT};
-    edge_buffer_auto steps = {.max = VALUE_SIZE_MAX};
+    buffer_auto steps = {.max = VALUE_SIZE_MAX};
     bool is_good;
 
     if (!resp_key_name(call, args[1], &part.key))

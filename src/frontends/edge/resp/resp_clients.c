@@ -159,7 +159,7 @@ static bool clients_type_is_known(struct resp_call *call, struct slice type)
 
 static enum resp_verdict clients_show(struct resp_call *call, const struct clients_wish *wish)
 {
-    edge_buffer_auto text = {.max = EDGE_REPLY_MAX};
+    buffer_auto text = {.max = EDGE_REPLY_MAX};
     struct edge_out out;
 
     edge_out_begin(&out, &text, 0);

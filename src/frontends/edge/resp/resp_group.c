@@ -141,7 +141,7 @@ static bool group_put_part(const struct resp_call *call, uint32_t first, struct 
     struct txn_part part = {.ns = group->entries[first].ns,
                             .key = blob_slice(group->entries[first].key),
                             .type = UPDATE_EDIT};
-    edge_buffer_auto steps = {.max = VALUE_SIZE_MAX};
+    buffer_auto steps = {.max = VALUE_SIZE_MAX};
 
     if (!group_put_steps(group, first, &steps))
         return false;

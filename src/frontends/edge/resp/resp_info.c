@@ -378,7 +378,7 @@ static void info_keyspace(struct edge_out *out, const struct edge_config *config
 RESP_RENDER(resp_info)
 {
     const struct edge_config *config = &call->conn->edge->config;
-    edge_buffer_auto text = {.max = EDGE_REPLY_MAX};
+    buffer_auto text = {.max = EDGE_REPLY_MAX};
     struct edge_out out;
 
     if (result)

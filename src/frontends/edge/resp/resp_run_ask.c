@@ -55,7 +55,7 @@ static bool run_put_part(const struct resp_call *call, struct slice name, struct
 bool resp_run_put_part(struct resp_call *call, const struct resp_run *run,
                        const struct run_key *key, struct buffer *text)
 {
-    edge_buffer_auto steps = {.max = VALUE_SIZE_MAX};
+    buffer_auto steps = {.max = VALUE_SIZE_MAX};
 
     return resp_run_put_key(run, key, &steps) &&
            run_put_part(call, blob_slice(key->name), buffer_slice(&steps), text);
@@ -80,13 +80,12 @@ bool resp_run_put_move(struct resp_call *call, const struct resp_run *run, struc
 
     for (unsigned i = 0; i < 2 && is_good; i++) {
         struct run_key key = run->keys[i];
-        struct buffer steps;
+        buffer_auto steps = {0};
 
         key.is_seen = false;
         buffer_init(&steps, VALUE_SIZE_MAX);
         is_good = resp_run_put_key(run, &key, &steps) && edit_append(&steps, &tests[i]) &&
                   run_put_part(call, blob_slice(key.name), buffer_slice(&steps), text);
-        buffer_close(&steps);
     }
     return is_good;
 }

@@ -49,7 +49,7 @@ static bool kind_add(struct resp_call *call, struct slice name)
     uint8_t key[KEY_SIZE_MAX];
     const struct slice args[] = {slice_text("type"), keyname_key(name, key)};
     struct txn_part part = {.ns = resp_ns(call->resp), .key = name, .type = UPDATE_EDIT};
-    edge_buffer_auto steps = {.max = 2 * KEY_SIZE_MAX};
+    buffer_auto steps = {.max = 2 * KEY_SIZE_MAX};
 
     if (!redis_step_put(&steps, EDIT_CALL, false, args, 2))
         return false;
@@ -237,7 +237,7 @@ RESP_RENDER(resp_scanned)
     const struct edge_resp_work *work = &call->slot->resp;
     char number[EDGE_NUMBER_TEXT];
     struct scan_wish wish;
-    edge_buffer_auto more = {.max = EDGE_REPLY_MAX};
+    buffer_auto more = {.max = EDGE_REPLY_MAX};
     struct edge_out out;
     bool is_good;
 

@@ -110,7 +110,7 @@ bool s3_tags_from_xml(struct s3_request *request, const json_t *tagging)
 static bool tags_from_header(struct s3_request *request, struct slice query)
 {
     struct s3_pairs tags = {0};
-    edge_buffer_auto text = {.max = SIZE_MAX};
+    buffer_auto text = {.max = SIZE_MAX};
 
     return buffer_reserve(&text, query.size + 1) && s3_parse_query(query, &text, &tags)
                ? s3_tags_encode(request, &tags)

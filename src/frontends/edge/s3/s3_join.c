@@ -99,8 +99,7 @@ static bool join_verify_part(struct s3_request *request, const json_t *xml,
     const char *name;
     json_t *elements;
 
-    json_object_foreach((json_t *)xml, name, elements)
-    {
+    json_object_foreach ((json_t *)xml, name, elements) {
         struct slice claim = s3_trim(s3_xml_text(json_array_get(elements, 0)));
 
         if (strncmp(name, "Checksum", 8) != 0)

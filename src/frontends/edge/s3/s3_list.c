@@ -41,7 +41,7 @@ bool s3_list_params(struct s3_request *request, const char *limit)
 
 void s3_list_key(struct s3_request *request, struct buffer *out, const char *name, struct slice key)
 {
-    edge_buffer_auto encoded = {.max = SIZE_MAX};
+    buffer_auto encoded = {.max = SIZE_MAX};
 
     if (s3_find(&request->params, "encoding-type"))
         s3_put_encoded(&encoded, key, "/");

@@ -74,7 +74,7 @@ unsigned s3_put_fault(struct edge_out *out, const struct edge_fault *fault)
     enum s3_error error = fault->problem == PROBLEM_REQUEST_TIMEOUT ? S3_RequestTimeout
                           : fault->problem == PROBLEM_OVERLOADED    ? S3_SlowDown
                                                                     : S3_InvalidRequest;
-    edge_buffer_auto xml = {.max = SIZE_MAX};
+    buffer_auto xml = {.max = SIZE_MAX};
 
     s3_xml_begin(&xml, "Error");
     s3_xml_put(&xml, "Code", slice_text(ERRORS[error].code));

@@ -80,7 +80,7 @@ static struct slice canonical_encode(struct buffer *text, struct slice decoded)
 static void canonical_query(struct buffer *out, const struct s3_pairs *params)
 {
     SCRATCH struct s3_pair sorted[S3_PAIRS_MAX];
-    struct buffer text;
+    buffer_auto text = {0};
     size_t count = 0, size = 1;
 
     for (uint32_t i = 0; i < params->count; i++)
@@ -101,7 +101,6 @@ static void canonical_query(struct buffer *out, const struct s3_pairs *params)
         s3_put(out, "=");
         s3_add(out, sorted[i].value);
     }
-    buffer_close(&text);
 }
 
 /* Writes the values of a header, joined by commas and with single spaces. */

@@ -230,15 +230,15 @@ static void pack_value(msgpack_packer *packer, const json_t *json)
     switch (json_typeof(json)) {
     case JSON_OBJECT:
         (void)msgpack_pack_map(packer, json_object_size(json));
-        json_object_foreach((json_t *)(uintptr_t)json, name, value)
-        {
+        json_object_foreach ((json_t *)(uintptr_t)json, name, value) {
             pack_text(packer, name, strlen(name));
             pack_value(packer, value);
         }
         break;
     case JSON_ARRAY:
         (void)msgpack_pack_array(packer, json_array_size(json));
-        json_array_foreach(json, i, value) pack_value(packer, value);
+        json_array_foreach (json, i, value)
+            pack_value(packer, value);
         break;
     case JSON_STRING:
         pack_text(packer, json_string_value(json), json_string_length(json));

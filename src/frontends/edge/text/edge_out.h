@@ -5,9 +5,6 @@
 
 #include "bytes.h"
 
-/* The type of a local buffer that is freed at the end of its scope, like jansson's json_auto_t. */
-#define edge_buffer_auto __attribute__((cleanup(buffer_close))) struct buffer
-
 struct edge_out {
     struct buffer *buffer; /* where the text goes; its size is brought up to date by edge_out_end */
     uint8_t *at, *end;     /* free room, inside the buffer's allocation */

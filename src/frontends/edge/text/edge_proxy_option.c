@@ -154,8 +154,7 @@ static const char *option_read_headers(const json_t *object, bool is_request, st
     json_t *value;
     char shown[48];
 
-    json_object_foreach((json_t *)(uintptr_t)object, name, value)
-    {
+    json_object_foreach ((json_t *)(uintptr_t)object, name, value) {
         const char *reason =
             !json_is_string(value) ? "its value must be a string; \"\" removes the header"
             : is_request && strcmp(json_string_value(value), EDGE_PROXY_HIDDEN) == 0
@@ -183,8 +182,7 @@ static const char *option_read_users(const json_t *object, struct writer *out)
 
     if (json_object_size(object) == 0 || json_object_size(object) > ROUTE_USERS_MAX)
         return "an object of 1 to 32 user names and their password hashes";
-    json_object_foreach((json_t *)(uintptr_t)object, name, value)
-    {
+    json_object_foreach ((json_t *)(uintptr_t)object, name, value) {
         if (!route_is_user(slice_text(name)))
             return "an object whose user names have 1 to 64 bytes and no colon";
         if (!route_is_password_hash(edge_json_slice(value)))

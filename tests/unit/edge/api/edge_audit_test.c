@@ -32,8 +32,7 @@ static void assert_log(size_t entries, json_int_t requests)
     const char *id;
 
     edge_audit_recent(client.edge, log);
-    json_object_foreach(log, id, entry)
-    {
+    json_object_foreach (log, id, entry) {
         requests -= json_integer_value(json_object_get(entry, "count"));
     }
     assert_int_equal(json_object_size(log), entries);

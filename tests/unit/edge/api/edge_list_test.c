@@ -200,9 +200,9 @@ static char *fold_page(struct client *client, const char *query, char *told)
     result.list.item_count = result.list.is_truncated ? 4 : result.list.item_count;
     client_reply(client, &result);
     json = client_json(client_take(client));
-    json_array_foreach(json_object_get(json, "items"), i, item)
+    json_array_foreach (json_object_get(json, "items"), i, item)
         strncat(strncat(told, json_string_value(json_object_get(item, "key")), 20), " ", 2);
-    json_array_foreach(json_object_get(json, "prefixes"), i, item)
+    json_array_foreach (json_object_get(json, "prefixes"), i, item)
         strncat(strncat(told, json_string_value(item), 20), " ", 2);
     next = json_is_null(json_object_get(json, "next"))
                ? NULL

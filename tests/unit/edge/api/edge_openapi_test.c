@@ -36,20 +36,20 @@ TEST(test_generated_programs_send_bodies)
     assert_false(client_ask(&client, "GET /openapi.json", ""));
     json = client_json(client_take(&client));
     paths = json_object_get(json, "paths");
-    json_object_foreach(paths, path, item) json_object_foreach(item, method, operation)
-    {
-        json_t *body = json_object_get(operation, "requestBody"), *media;
-        const char *id = json_string_value(json_object_get(operation, "operationId"));
+    json_object_foreach (paths, path, item)
+        json_object_foreach (item, method, operation) {
+            json_t *body = json_object_get(operation, "requestBody"), *media;
+            const char *id = json_string_value(json_object_get(operation, "operationId"));
 
-        assert_non_null(id);
-        assert_null(json_object_get(ids, id)); /* each is another function */
-        json_object_set_new(ids, id, json_true());
-        if (!body)
-            continue;
-        media = json_object_iter_value(json_object_iter(json_object_get(body, "content")));
-        assert_true(json_object_size(json_object_get(media, "schema")) > 0);
-        bodies++;
-    }
+            assert_non_null(id);
+            assert_null(json_object_get(ids, id)); /* each is another function */
+            json_object_set_new(ids, id, json_true());
+            if (!body)
+                continue;
+            media = json_object_iter_value(json_object_iter(json_object_get(body, "content")));
+            assert_true(json_object_size(json_object_get(media, "schema")) > 0);
+            bodies++;
+        }
     assert_true(bodies >= 12);
     operation = json_object_get(json_object_get(paths, "/v1/kv/{ns}/{key}"), "put");
     item = json_object_get(operation, "requestBody");
@@ -81,8 +81,10 @@ static void expect_complete(json_t *json, const json_t *schemas)
         fail_msg("%s is not in edge_schema.def", reference);
     if (description && !description[0])
         fail_msg("%s is not described in edge_openapi.def", json_dumps(json, 0));
-    json_object_foreach(json, name, child) expect_complete(child, schemas);
-    json_array_foreach(json, i, child) expect_complete(child, schemas);
+    json_object_foreach (json, name, child)
+        expect_complete(child, schemas);
+    json_array_foreach (json, i, child)
+        expect_complete(child, schemas);
 }
 
 TEST(test_every_operation_is_described)
@@ -95,10 +97,8 @@ TEST(test_every_operation_is_described)
     assert_false(client_ask(&client, "GET /openapi.json", ""));
     json = client_json(client_take(&client));
     expect_complete(json, json_object_get(json_object_get(json, "components"), "schemas"));
-    json_object_foreach(json_object_get(json, "paths"), path, item)
-    {
-        json_object_foreach(item, method, operation)
-        {
+    json_object_foreach (json_object_get(json, "paths"), path, item) {
+        json_object_foreach (item, method, operation) {
             if (json_object_size(json_object_get(operation, "responses")) < 2)
                 fail_msg("%s %s has no RESPONSE in edge_openapi.def", method, path);
         }

@@ -30,8 +30,7 @@ static const char *shown(const char *fields)
     (void)snprintf(body, sizeof body, "{\"key\":\"YQ==\",\"range_end\":\"eg==\"%s}", fields);
     json = etcd_json(&etcd, "/v3/kv/range", body);
     memset(letters, 0, sizeof letters);
-    json_array_foreach(json_object_get(json, "kvs"), i, row)
-    {
+    json_array_foreach (json_object_get(json, "kvs"), i, row) {
         const char *key = json_string_value(json_object_get(row, "key"));
 
         letters[i] = key[1] == 'Q' ? 'a' : key[1] == 'g' ? 'b' : 'c';
