@@ -39,6 +39,12 @@ struct writer {
 
 /* writer_over starts a writer at the beginning of `capacity` bytes at `data`. */
 struct writer writer_over(void *data, size_t capacity);
+/* The same over bytes on the stack, which last until the end of the enclosing block. */
+#define writer_local(capacity) writer_over((uint8_t[capacity]){0}, capacity)
+/* Declares such a writer over bytes that are too many to clear. */
+#define SCRATCH_WRITER(name, capacity)                                                             \
+    SCRATCH uint8_t name##_bytes[capacity];                                                        \
+    struct writer name = writer_over(name##_bytes, capacity)
 /* writer_done returns what was written. Meaningful only if !is_full. */
 struct slice writer_done(const struct writer *writer);
 /* write_* append one big-endian integer or raw bytes; when it does not fit, is_full is set. */

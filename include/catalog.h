@@ -322,7 +322,7 @@ void catalog_forget(struct catalog *catalog, catalog_drop *drop, void *context);
 uint32_t catalog_count(const struct catalog *catalog);
 const struct catalog_instance *catalog_at(const struct catalog *catalog, uint32_t index);
 #define catalog_each(item, all)                                                                    \
-    each_indexed(const struct catalog_instance, item, catalog_count(all),                          \
+    each_indexed(const struct catalog_instance, item, (all) ? catalog_count(all) : 0,              \
                  catalog_at(all, item##_at))
 uint32_t catalog_first(const struct catalog *catalog, struct slice name);
 /* catalog_routes and catalog_route walk the routes by service, then by id. */
@@ -381,7 +381,7 @@ const struct catalog_peer *catalog_peer(const struct catalog *catalog, uint64_t 
 uint32_t catalog_peer_count(const struct catalog *catalog);
 const struct catalog_peer *catalog_peer_at(const struct catalog *catalog, uint32_t index);
 #define catalog_peer_each(item, all)                                                               \
-    each_indexed(const struct catalog_peer, item, catalog_peer_count(all),                         \
+    each_indexed(const struct catalog_peer, item, (all) ? catalog_peer_count(all) : 0,             \
                  catalog_peer_at(all, item##_at))
 /* catalog_peer_is_gone returns whether a peer was removed and has no instances or node checks left.
  * Clients no longer see such a peer. */

@@ -60,6 +60,13 @@ static inline struct list *list_pop_front(struct list *head)
     return link;
 }
 
+/* list_move_all appends all links of `from` to `into`. */
+static inline void list_move_all(struct list *into, struct list *from)
+{
+    for (struct list *link; (link = list_pop_front(from));)
+        list_push_back(into, link);
+}
+
 /* list_take_all moves all links of `from` into `into`, which need not be initialised: what is done
  * with them may add to `from` again. */
 static inline void list_take_all(struct list *into, struct list *from)
@@ -89,6 +96,6 @@ static inline void *list_item(const struct list *head, struct list *link, size_t
          item = item##_next)
 /* list_drain removes each item before the body sees it, until the list is empty. */
 #define list_drain(type, item, head, member)                                                       \
-    for (type * item; (item = list_after(head, head, type, member)) && list_pop_front(head);)
+    for (type *item = NULL; (item = list_after(head, head, type, member)) && list_pop_front(head);)
 
 #endif

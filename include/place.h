@@ -95,7 +95,8 @@ const struct place_record *place_find(const struct place *place, uint64_t id8);
 uint32_t place_count(const struct place *place);
 const struct place_record *place_at(const struct place *place, uint32_t index);
 #define place_each(item, all)                                                                      \
-    each_indexed(const struct place_record, item, place_count(all), place_at(all, item##_at))
+    each_indexed(const struct place_record, item, (all) ? place_count(all) : 0,                    \
+                 place_at(all, item##_at))
 /* place_layout returns the hash over all that says who owns a key: the records that are not OUT
  * (state, weight, host, zone, id) and the classes of replicas. 0 for an empty list. */
 uint64_t place_layout(struct place *place);
@@ -137,7 +138,7 @@ struct place_owners {
 /* place_owners gives the owners of a partition under the present list; none when nobody may own,
  * when no namespace is of its class, or when there was no memory for the table (the next call tries
  * again). */
-void place_owners(struct place *place, uint32_t partition, struct place_owners *owners);
+struct place_owners place_owners(struct place *place, uint32_t partition);
 /* place_owners_ever is the same, also of a class that no namespace is of any more. */
 void place_owners_ever(struct place *place, uint32_t partition, struct place_owners *owners);
 /* place_owns tells whether a peer is one of them; many times cheaper than to list them. */
@@ -225,7 +226,7 @@ const struct space_record *place_spaces_find(const struct place_spaces *spaces, 
 uint32_t place_spaces_count(const struct place_spaces *spaces);
 const struct space_record *place_spaces_at(const struct place_spaces *spaces, uint32_t index);
 #define place_spaces_each(item, all)                                                               \
-    each_indexed(const struct space_record, item, place_spaces_count(all),                         \
+    each_indexed(const struct space_record, item, (all) ? place_spaces_count(all) : 0,             \
                  place_spaces_at(all, item##_at))
 /* place_spaces_name_hash stands for a name in TABLE. */
 uint64_t place_spaces_name_hash(const struct place_spaces *spaces, struct slice name);

@@ -19,6 +19,7 @@
          item##_at++)                                                                              \
         for (type *item = (element); !item##_goes; item##_goes = 1)
 #define array_each(type, item, array, count) each_indexed(type, item, count, &(array)[item##_at])
+#define pointer_each(type, item, array, count) each_indexed(type, item, count, (array)[item##_at])
 
 /* Monotonic time in microseconds since some start of the driver's choosing. */
 typedef uint64_t instant;

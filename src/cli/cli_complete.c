@@ -168,8 +168,8 @@ static void offer_listed(const struct wish *wish, const char *what)
 {
     const char *words = wish->cli.command ? wish->cli.command->words : "";
 
-    for (size_t i = 0; i < sizeof(name_lists) / sizeof(name_lists[0]); i++) {
-        const struct name_list *from = &name_lists[i];
+    array_each (const struct name_list, from, name_lists,
+                sizeof(name_lists) / sizeof(name_lists[0])) {
         size_t size = strlen(from->placeholder), group = from->group ? strlen(from->group) : 0;
 
         if (strncmp(what, from->placeholder, size) != 0 ||

@@ -6,7 +6,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "bytes.h"
 #include "checks/host_check.h"
 #include "checks/host_otlp.h"
 #include "checks/host_scale.h"

@@ -115,7 +115,7 @@ static int apply_run(const struct apply *apply, size_t total)
 
 static int apply_finish(const struct apply *apply, bool is_json)
 {
-    json_t *changes = cli_apply_json(apply);
+    json_auto_t *changes = cli_apply_json(apply);
     size_t total = json_array_size(changes);
     bool applies = total > 0 && !apply->cli->options[OPTION_DRY_RUN];
     int code = CLI_DONE;
@@ -133,7 +133,6 @@ static int apply_finish(const struct apply *apply, bool is_json)
         code = apply_run(apply, total);
     if (is_json && code == CLI_DONE)
         code = cli_put_json(json_pack("{s:O, s:b}", "changes", changes, "applied", applies));
-    json_decref(changes);
     return code;
 }
 

@@ -15,13 +15,10 @@ static int admin_change(struct cli *cli, const struct cli_request *request, cons
 static int admin_list(struct cli *cli, struct cli_request *request, const char *name, json_t *list,
                       const char *done)
 {
-    json_t *body = json_pack("{s:o}", name, list);
-    int code;
+    json_auto_t *body = json_pack("{s:o}", name, list);
 
     request->json = body;
-    code = body ? admin_change(cli, request, done) : CLI_FAILURE;
-    json_decref(body);
-    return code;
+    return body ? admin_change(cli, request, done) : CLI_FAILURE;
 }
 
 /* Says who goes with how much, and who stays. */

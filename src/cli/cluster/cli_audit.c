@@ -43,8 +43,7 @@ static int audit_show(json_t *entries)
 int cli_audit(struct cli *cli)
 {
     const char *since = cli->options[OPTION_SINCE];
-    json_auto_t *page = NULL;
-    json_t *entries;
+    json_auto_t *page = NULL, *entries = NULL;
     int code;
 
     if (since && strpbrk(since, " :")) { /* not a duration, which the peer reads */
@@ -59,6 +58,5 @@ int cli_audit(struct cli *cli)
     if (code == CLI_DONE)
         code = cli->is_json ? cli_put_json(json_pack("{s:O}", "entries", entries))
                             : audit_show(entries);
-    json_decref(entries);
     return code;
 }

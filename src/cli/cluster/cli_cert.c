@@ -113,8 +113,8 @@ static int cert_body(const struct cli *cli, json_t *body)
 
 int cli_cert_add(struct cli *cli)
 {
-    json_auto_t *json = NULL;
-    json_t *body = json_object(), *name;
+    json_auto_t *json = NULL, *body = json_object();
+    json_t *name;
     const struct cli_request request = {.method = "POST", .path = CERT_PATH, .json = body};
     int code = cert_body(cli, body);
     size_t at;
@@ -125,7 +125,6 @@ int cli_cert_add(struct cli *cli)
         cli_plain_line(stderr, "stored the certificate for ",
                        slice_of(json_string_value(name), json_string_length(name)));
     }
-    json_decref(body);
     return code;
 }
 

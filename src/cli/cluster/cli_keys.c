@@ -106,8 +106,7 @@ int cli_invite(struct cli *cli)
 {
     const char *ttl = cli->options[OPTION_TTL], *uses = cli->options[OPTION_USES];
     unsigned long count = 1;
-    json_auto_t *json = NULL;
-    json_t *body;
+    json_auto_t *json = NULL, *body = NULL;
     int code;
 
     if (uses && !cli_number(uses, 1000000, &count))
@@ -119,6 +118,5 @@ int cli_invite(struct cli *cli)
         &json);
     if (json)
         (void)puts(CLI_TEXT(json, "token"));
-    json_decref(body);
     return code;
 }

@@ -323,8 +323,7 @@ int cli_route_add(struct cli *cli)
 {
     char path[CLI_URL_MAX], made[300] = "", done[400];
     struct slice id = route_id(cli, made);
-    json_auto_t *known = NULL;
-    json_t *body;
+    json_auto_t *known = NULL, *body = NULL;
     const json_t *routes;
     int code = route_check_arguments(cli);
 
@@ -333,10 +332,8 @@ int cli_route_add(struct cli *cli)
     body = route_body(cli);
     code = body ? cli_route_options(cli, cli->options[OPTION_TCP] ? "" : cli->arguments[0], body)
                 : CLI_DONE;
-    if (code != CLI_DONE) {
-        json_decref(body);
+    if (code != CLI_DONE)
         return code;
-    }
     /* A token may be allowed to change routes, but not to read them. */
     code = cli_get_optional(cli, "/v1/routes", CLI_ANY_STATUS, &known);
     routes = json_object_get(known, "routes");
@@ -361,7 +358,6 @@ int cli_route_add(struct cli *cli)
         route_warn(cli);
         route_warn_port(cli);
     }
-    json_decref(body);
     return code;
 }
 

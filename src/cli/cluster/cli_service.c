@@ -465,8 +465,7 @@ int cli_service_add(struct cli *cli)
     const char *port = cli->options[OPTION_PORT], *id = cli->options[OPTION_ID];
     char path[CLI_URL_MAX], made[300], done[400];
     int code = cli_service_path(cli->arguments[0], path);
-    json_auto_t *added = NULL;
-    json_t *body = json_object();
+    json_auto_t *added = NULL, *body = json_object();
     const struct cli_request request = {.method = "PUT", .path = path, .json = body};
 
     (void)snprintf(made, sizeof(made), "%s%s%s", cli->arguments[0], port ? "-" : "",
@@ -491,6 +490,5 @@ int cli_service_add(struct cli *cli)
         fprintf(stderr, "%s\n", done);
     if (added && !cli->options[OPTION_NO_WAIT])
         service_look(cli, added);
-    json_decref(body);
     return code;
 }

@@ -64,8 +64,7 @@ static void token_note_namesakes(const struct cli *cli, const json_t *created)
 int cli_tokens_add(struct cli *cli)
 {
     struct cli_request request = {.method = "POST", .path = "/v1/tokens"};
-    json_auto_t *json = NULL;
-    json_t *body;
+    json_auto_t *json = NULL, *body = NULL;
     int code = token_prefix(cli);
 
     if (code != CLI_DONE)
@@ -86,7 +85,6 @@ int cli_tokens_add(struct cli *cli)
                 cli_string(json, "id"));
         token_note_namesakes(cli, json);
     }
-    json_decref(body);
     return code;
 }
 

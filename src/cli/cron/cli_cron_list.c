@@ -145,7 +145,7 @@ int cli_cron_list(struct cli *cli)
         {"RESULT", "result", false}, {"NEXT", "next", false},         {"FAILED", "failed", true},
         {"MISSED", "missed", true},  {"SCHEDULE", "schedule", false}, {"ZONE", "zone", false},
         {"HOST", "host", false}};
-    json_t *rows = json_array();
+    json_auto_t *rows = json_array();
     int code =
         cli->argument_count ? list_namespace(cli, cli->arguments[0], rows) : list_all(cli, rows);
 
@@ -153,7 +153,6 @@ int cli_cron_list(struct cli *cli)
         code = cli_put_json(json_pack("{sO}", "jobs", rows));
     else if (code == CLI_DONE)
         code = cli_list(rows, COLUMNS(columns), "there are no scheduled jobs");
-    json_decref(rows);
     return code;
 }
 

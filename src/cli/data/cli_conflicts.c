@@ -73,8 +73,8 @@ static bool conflicts_search(const struct cli *cli, json_t *keys, const char *wa
 int cli_conflicts(struct cli *cli)
 {
     static const struct cli_column columns[] = {{"KEY", "name", false}, {"SINCE", "since", false}};
-    json_auto_t *all = json_object(), *peers = NULL;
-    json_t *rows = json_array(), *one;
+    json_auto_t *all = json_object(), *peers = NULL, *rows = json_array();
+    json_t *one;
     const char *name, *wanted = cli->argument_count ? cli->arguments[0] : "";
     unsigned silent;
     int code = cli_each_peer(cli, "/v1/debug/conflicts", &peers, &silent);
@@ -100,6 +100,5 @@ int cli_conflicts(struct cli *cli)
     if (code == CLI_DONE && !is_all)
         code = cli_fail(CLI_PARTIAL, "run `gossamer status`",
                         "the list is incomplete, because some keys could not be listed");
-    json_decref(rows);
     return code;
 }

@@ -85,8 +85,8 @@ static int history_show(const struct cli *cli, json_t *versions, bool has_more)
 int cli_history(struct cli *cli)
 {
     unsigned long limit = PAGE_MAX;
-    json_auto_t *page = NULL;
-    json_t *versions, *next;
+    json_auto_t *page = NULL, *versions = NULL;
+    json_t *next;
     int code;
 
     if (cli->options[OPTION_LIMIT] &&
@@ -102,7 +102,6 @@ int cli_history(struct cli *cli)
         code = cli->is_json
                    ? cli_put_json(json_pack("{s:O, s:O?}", "versions", versions, "next", next))
                    : history_show(cli, versions, json_is_string(next));
-    json_decref(versions);
     return code;
 }
 

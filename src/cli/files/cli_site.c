@@ -296,7 +296,7 @@ static int list_deployments(struct site *site)
                                                 {"CREATED", "created", false},
                                                 {"FILES", "files", true},
                                                 {"BYTES", "bytes", true}};
-    json_t *rows = json_array();
+    json_auto_t *rows = json_array();
     int code = cli_site_deployments(site, rows, NULL);
 
     for (size_t i = 0; code == CLI_DONE && i < json_array_size(rows); i++)
@@ -308,7 +308,6 @@ static int list_deployments(struct site *site)
                    ? cli_put_json(json_pack("{s:O}", "deployments", rows))
                    : cli_list(rows, COLUMNS(columns),
                               "the files of this site have been deleted; deploy it again");
-    json_decref(rows);
     return code;
 }
 

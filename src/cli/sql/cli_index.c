@@ -2,7 +2,6 @@
  * `index add` only stops the waiting. */
 #include "cli_room.h"
 
-#include <stdlib.h>
 #include <strings.h>
 #include <unistd.h>
 

@@ -3,7 +3,6 @@
 #include "cli_sql.h"
 
 #include <signal.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #define QUERY_TIMEOUT_MS 60000 /* the peer's default */

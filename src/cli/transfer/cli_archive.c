@@ -231,8 +231,7 @@ static bool archive_sync_name(const struct archive *archive)
 
 bool archive_finish(struct archive *archive)
 {
-    uint8_t room[END_SIZE];
-    struct writer end = writer_over(room, sizeof(room));
+    struct writer end = writer_local(END_SIZE);
 
     write_u64(&end, archive->totals.rows);
     write_u64(&end, archive->totals.bytes);

@@ -163,8 +163,7 @@ static bool edits_flush(struct chain_writer *writer)
 static bool writer_name_parent(struct chain_writer *writer, const struct archive *parent)
 {
     const char *slash = strrchr(parent->path, '/');
-    uint8_t block[HASH_SEED_SIZE + ARCHIVE_DIGEST_SIZE + ARCHIVE_PATH_MAX];
-    struct writer out = writer_over(block, sizeof(block));
+    struct writer out = writer_local(HASH_SEED_SIZE + ARCHIVE_DIGEST_SIZE + ARCHIVE_PATH_MAX);
 
     write_bytes(&out, parent->salt, sizeof(parent->salt));
     write_bytes(&out, parent->digest, sizeof(parent->digest));

@@ -5,8 +5,6 @@
  * CR. */
 #include "cli_import.h"
 
-#include <strings.h>
-
 #define GUESS_ROWS 1000 /* that are looked at to find the separator */
 
 static bool csv_is_end(const struct cli_csv *csv)

@@ -196,7 +196,7 @@ static void copy_all(struct copy *copy, struct cli_bar *bar, char why[COPY_WHY_S
 
 static int copy_tell(const struct cli *cli, const struct copy *copy, struct copy_server *from)
 {
-    json_t *others = server_others(from);
+    json_auto_t *others = server_others(from);
     size_t left;
 
     if (cli->is_json)
@@ -204,7 +204,6 @@ static int copy_tell(const struct cli *cli, const struct copy *copy, struct copy
                                      copy->left, "other_databases", others));
     else
         printf("copied %lu keys\n", copy->copied);
-    json_decref(others);
     left = cli_left(copy->left);
     return left == 0 ? CLI_DONE
                      : cli_fail(CLI_PARTIAL, "use `-o json` to list all of these keys",

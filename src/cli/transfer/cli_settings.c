@@ -107,14 +107,12 @@ int cli_settings_put(const struct cli *cli, const json_t *list, struct archive *
 /* Sends the settings `own` and `more`. Returns false if the cluster refuses them. */
 static bool settings_try(const struct cli *cli, const char *path, const json_t *own, json_t *more)
 {
-    json_t *all = json_deep_copy(own);
+    json_auto_t *all = json_deep_copy(own);
     const struct cli_request request = {.method = "PUT", .path = path, .json = all};
     cli_reply_auto reply = {0};
-    bool is_done = json_object_update(all, more) == 0 &&
-                   cli_ask_with_retries(cli, &request, 0, &reply) == CLI_DONE && reply.status < 300;
 
-    json_decref(all);
-    return is_done;
+    return json_object_update(all, more) == 0 &&
+           cli_ask_with_retries(cli, &request, 0, &reply) == CLI_DONE && reply.status < 300;
 }
 
 /* A cluster that does not support history still gets the other settings. */

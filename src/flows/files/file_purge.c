@@ -76,8 +76,8 @@ static bool purge_listed(struct flow *flow, const struct result *result)
 
     if (result->status != STATUS_OK)
         return file_fail(base, result);
-    for (uint32_t i = 0; i < result->versions.count; i++) {
-        const struct result_version *version = &result->versions.items[i];
+    array_each (const struct result_version, version, result->versions.items,
+                result->versions.count) {
         struct file_info info;
 
         (void)file_info_decode(&version->value, &info);

@@ -102,8 +102,7 @@ static struct proxy_target *choice_draw(const struct choice *choice)
     uint64_t least[2] = {UINT64_MAX, UINT64_MAX};
     instant now = choice->ask->now;
 
-    for (uint32_t i = 0; i < service->count; i++) {
-        struct proxy_target *target = service->targets[i];
+    pointer_each (struct proxy_target, target, service->targets, service->count) {
         uint64_t lot = hash_xxh64(choice->key, &target->name, sizeof(target->name));
         unsigned place = lot < least[0] ? 0 : 1;
 
@@ -150,8 +149,7 @@ static struct proxy_target *choice_make(const struct choice *choice)
 
             least = cost < least ? cost : least;
         }
-    for (uint32_t i = 0; i < service->count; i++) {
-        struct proxy_target *target = service->targets[i];
+    pointer_each (struct proxy_target, target, service->targets, service->count) {
         int64_t share;
 
         if (!is_candidate(choice, target) || target_cost(choice, target) != least)
@@ -170,8 +168,7 @@ static struct proxy_target *choice_make(const struct choice *choice)
 static uint64_t choice_key(const struct route *route, const struct proxy_ask *ask)
 {
     const struct proxy_head *head = ask->head;
-    SCRATCH uint8_t buffer[PROXY_HEAD_MAX];
-    struct writer url = writer_over(buffer, sizeof(buffer));
+    SCRATCH_WRITER(url, PROXY_HEAD_MAX);
     struct slice key = ask->client;
 
     if (route->policy == ROUTE_KEY && route->key.size > 0) {

@@ -238,8 +238,7 @@ static bool filter_write_head(struct proxy_filter *filter, struct proxy_head *he
 /* Passes one header section, and returns its size in the input. Returns 0 on failure. */
 static size_t filter_head(struct proxy_filter *filter, struct slice bytes, int64_t *growth)
 {
-    SCRATCH uint8_t buffer[PROXY_HEAD_MAX + HEAD_GROWTH_MAX];
-    struct writer out = writer_over(buffer, sizeof(buffer));
+    SCRATCH_WRITER(out, PROXY_HEAD_MAX + HEAD_GROWTH_MAX);
     SCRATCH struct proxy_head head;
 
     if (proxy_answer_read(&head, bytes) != STATUS_OK)

@@ -75,8 +75,7 @@ static const struct proxy_route *route_find(const struct proxy *proxy, struct sl
 
 const struct proxy_route *proxy_route_of(const struct proxy *proxy, struct proxy_head *head)
 {
-    SCRATCH uint8_t buffer[PROXY_HEAD_MAX];
-    struct writer path = writer_over(buffer, sizeof(buffer));
+    SCRATCH_WRITER(path, PROXY_HEAD_MAX);
     struct slice host = proxy_host_trim(head->host);
 
     if (head->routed == proxy->changed)

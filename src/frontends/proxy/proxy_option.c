@@ -55,8 +55,7 @@ static bool networks_prepare(struct proxy_route *route)
 
 static bool headers_prepare(struct proxy_route *route)
 {
-    SCRATCH uint8_t buffer[ROUTE_FIELDS_MAX];
-    struct writer lines = writer_over(buffer, sizeof(buffer));
+    SCRATCH_WRITER(lines, ROUTE_FIELDS_MAX);
     const struct route *stored = &route->route;
 
     write_slice(&lines, stored->request_headers);
@@ -125,8 +124,7 @@ bool proxy_prefix_find(const struct proxy_route *route, struct slice target, uin
     if (proxy_has_parent_segment(target))
         return false;
     for (size_t end = prefix.size; end <= target.size && end <= PREFIX_SEARCH_MAX; end++) {
-        SCRATCH uint8_t buffer[PREFIX_SEARCH_MAX];
-        struct writer path = writer_over(buffer, sizeof(buffer));
+        SCRATCH_WRITER(path, PREFIX_SEARCH_MAX);
 
         if (end < target.size && target.data[end] != '/' && target.data[end] != '?')
             continue;

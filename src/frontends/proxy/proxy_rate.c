@@ -91,9 +91,7 @@ unsigned proxy_rate_tell(struct proxy *proxy, struct spent rows[PROXY_SPENT_MAX]
     uint64_t peers = catalog_peer_count(proxy->catalog);
     unsigned count = 0, kept = 0;
 
-    for (unsigned i = 0; i < proxy->spent_count; i++) {
-        struct bucket *bucket = proxy->spent[i];
-
+    pointer_each (struct bucket, bucket, proxy->spent, proxy->spent_count) {
         if (bucket->news == 0)
             continue; /* its place was taken */
         if (bucket->news * peers * TELLS * 60 < bucket->rate) {

@@ -170,8 +170,7 @@ bool proxy_redirect_covers(const struct proxy_route *route, struct slice host, s
 
 bool proxy_redirect_prepare(struct proxy_route *route)
 {
-    SCRATCH uint8_t buffer[PROXY_HEAD_MAX];
-    struct writer out = writer_over(buffer, sizeof(buffer));
+    SCRATCH_WRITER(out, PROXY_HEAD_MAX);
     struct slice own = blob_slice(route->path), path;
 
     if (route->route.redirect.size == 0)

@@ -182,8 +182,7 @@ static int route_compare(const void *a, const void *b)
 
 static struct blob *path_normalized(struct slice path)
 {
-    uint8_t buffer[SERVICE_ROUTE_MAX];
-    struct writer out = writer_over(buffer, sizeof(buffer));
+    struct writer out = writer_local(SERVICE_ROUTE_MAX);
 
     (void)route_path_normalize(path, false, &out);
     return blob_copy(slice_of(out.data, out.size));

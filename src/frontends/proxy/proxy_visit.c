@@ -18,8 +18,7 @@ uint64_t proxy_copy_age(const struct proxy_copy *copy, instant now)
 
 static bool copy_fits(const struct proxy_copy *copy, const struct proxy_ask *ask, uint8_t shown)
 {
-    SCRATCH uint8_t room[PROXY_HEAD_MAX];
-    struct writer way = writer_over(room, sizeof(room));
+    SCRATCH_WRITER(way, PROXY_HEAD_MAX);
 
     if (copy->is_mark || !proxy_is_for(&copy->terms, shown))
         return false;
@@ -221,8 +220,7 @@ enum proxy_cached proxy_cache_enter(struct proxy *proxy, const struct proxy_ask 
 {
     struct proxy_visit again = {.waits = visit->waits, .is_alone = visit->is_alone};
     const struct proxy_route *route;
-    SCRATCH uint8_t room[KEY_MAX];
-    struct writer key = writer_over(room, sizeof(room));
+    SCRATCH_WRITER(key, KEY_MAX);
 
     if (visit->is_background) {
         visit->asked = blob_copy(slice_of(ask->head->text, ask->head->size));

@@ -39,8 +39,7 @@ static uint64_t grpc_read_number(struct reader *in)
 
 void host_grpc_ask(struct slice service, struct writer *out)
 {
-    uint8_t room[8];
-    struct writer size = writer_over(room, sizeof room);
+    struct writer size = writer_local(8);
 
     grpc_write_number(&size, service.size);
     write_u8(out, 0);

@@ -319,13 +319,10 @@ static bool services_is_known(const struct host_services *services)
     const struct catalog *catalog = services->is_trial ? NULL : node_catalog(services->host->node);
     uint64_t self = id_prefix(&services->host->directory.identity.id);
 
-    for (uint32_t i = 0; catalog && i < catalog_count(catalog); i++) {
-        const struct catalog_instance *instance = catalog_at(catalog, i);
-
+    catalog_each (instance, catalog)
         if (instance->home == self && !(instance->flags & SERVICE_GONE) &&
             services_file_of(instance).size > 0)
             return true;
-    }
     return false;
 }
 

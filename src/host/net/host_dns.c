@@ -11,7 +11,6 @@
 
 #include "catalog.h"
 #include "hash.h"
-#include "os/host_entropy.h"
 #include "os/host_files.h"
 #include "os/host_sys.h"
 

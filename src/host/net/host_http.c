@@ -234,11 +234,9 @@ static void host_http_on_accept(struct ev_loop *loop, ev_io *watcher, int events
 
 void host_http_flush(struct host_http *http)
 {
-    struct list now, *at;
+    struct list now;
 
-    list_init(&now);
-    while ((at = list_pop_front(&http->dirty)))
-        list_push_back(&now, at);
+    list_take_all(&now, &http->dirty);
     list_drain (struct host_conn, conn, &now, in_turn)
         host_conn_flush(conn);
     http->host->is_restless |= host_admit_turn(&http->admit);

@@ -1,6 +1,5 @@
 #include "host_sys.h"
 
-#include <errno.h>
 #include <stddef.h>
 #include <unistd.h>
 

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "net/host_socket.h"
-#include "os/host_entropy.h"
 #include "os/host_files.h"
 #include "os/host_network.h"
 #include "os/host_sys.h"

@@ -90,8 +90,7 @@ void host_proxy_cache_tell(struct host_proxy_client *client)
 {
     struct host_proxy_room *out = host_proxy_room(client->down.rooms, &client->down.out);
     struct host *host = client->proxy->host;
-    uint8_t room[LINES_MAX];
-    struct writer lines = writer_over(room, sizeof room), text;
+    struct writer lines = writer_local(LINES_MAX), text;
     struct proxy_told told = {.is_closing = client->is_closing};
     unsigned status;
 

@@ -11,7 +11,6 @@
 #include "hash.h"
 #include "host_proxy.h"
 #include "net/host_tls.h"
-#include "os/host_sys.h"
 
 #define UNSENT_MAX (128 << 10) /* bytes the kernel holds for a client that does not read them */
 #define POURS_MAX 4u           /* buffers of a copy that are sent in one turn */

@@ -170,8 +170,7 @@ void host_proxy_log_begin(struct host_proxy_client *client, struct proxy_head *h
     struct host_proxy *proxy = client->proxy;
     const struct proxy_ask ask = {
         .head = head, .client = client->who.address, .is_trusted = client->who.is_trusted};
-    SCRATCH uint8_t room[LOG_LINE_MAX];
-    struct writer line = writer_over(room, sizeof room);
+    SCRATCH_WRITER(line, LOG_LINE_MAX);
 
     if (!proxy->log || client->visit.is_background)
         return;
@@ -198,8 +197,7 @@ void host_proxy_log_end(struct host_proxy_client *client)
                                   .bytes = has_body ? client->down.sent : 0,
                                   .instance = blob_slice(client->logged.instance),
                                   .us = proxy->host->now - client->logged.since};
-    SCRATCH uint8_t room[LOG_LINE_MAX];
-    struct writer line = writer_over(room, sizeof room);
+    SCRATCH_WRITER(line, LOG_LINE_MAX);
 
     if (!client->logged.line)
         return;

@@ -12,7 +12,6 @@
 #include "net/host_reach.h"
 #include "net/host_socket.h"
 #include "net/host_tls.h"
-#include "os/host_sys.h"
 
 /* An instance on a dead machine must also have been silent for this long, because its peer can fail
  * alone. */

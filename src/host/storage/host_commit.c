@@ -98,8 +98,7 @@ static uint32_t host_commit_collect(struct host_commit *commit, uint32_t count)
     uint64_t room = host_commit_free_bytes(commit);
     uint32_t rows = 0;
 
-    for (uint32_t i = 0; i < count; i++) {
-        struct host_commit_request *request = commit->batch[i];
+    pointer_each (struct host_commit_request, request, commit->batch, count) {
         bool has_room = room >= request->floor && commit->refusals <= request->refusals_max;
 
         request->status = has_room ? STATUS_OK : STATUS_NO_SPACE;

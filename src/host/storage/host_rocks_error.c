@@ -41,11 +41,9 @@ enum status host_rocks_error(const char *text)
     /* RocksDB wraps some I/O errors in a report of corruption. */
     if (inner && strncmp(text, "Corruption", strlen("Corruption")) == 0)
         text = inner;
-    for (size_t i = 0; i < sizeof host_rocks_errors / sizeof host_rocks_errors[0]; i++) {
-        const struct host_rocks_error_row *row = &host_rocks_errors[i];
-
+    array_each (const struct host_rocks_error_row, row, host_rocks_errors,
+                sizeof host_rocks_errors / sizeof host_rocks_errors[0])
         if (strncmp(text, row->prefix, strlen(row->prefix)) == 0 && strstr(text, row->inside))
             return row->status;
-    }
     return STATUS_IO;
 }

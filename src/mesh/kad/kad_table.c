@@ -42,7 +42,8 @@ void kad_table_close(struct kad_table *table)
     pool_close(&table->pool);
 }
 
-unsigned kad_table_bucket(const struct kad_table *table, const struct node_id *id)
+/* Returns the number of the bucket that an id belongs to. */
+static unsigned kad_table_bucket(const struct kad_table *table, const struct node_id *id)
 {
     unsigned prefix = id_shared_bits(&table->self, id);
 
@@ -221,9 +222,7 @@ unsigned kad_table_nearest(const struct kad_table *table, const struct kad_near 
     unsigned count = 0;
 
     ensure(max >= 1 && max <= KAD_K);
-    for (unsigned i = 0; i < KAD_BUCKETS_KEPT; i++) {
-        const struct kad_bucket *bucket = table->buckets[i];
-
+    pointer_each (const struct kad_bucket, bucket, table->buckets, KAD_BUCKETS_KEPT) {
         for (unsigned j = 0; bucket && j < bucket->count; j++) {
             const struct kad_contact *entry = &bucket->contacts[j];
 

@@ -42,8 +42,6 @@ struct kad_table {
 enum status kad_table_init(struct kad_table *table, const struct node_id *self, unsigned cell_depth,
                            struct prng *prng) MUST_USE;
 void kad_table_close(struct kad_table *table);
-/* kad_table_bucket gives the number of the bucket an id belongs to. */
-unsigned kad_table_bucket(const struct kad_table *table, const struct node_id *id);
 /* kad_table_find returns a contact in use, or NULL. */
 struct kad_contact *kad_table_find(const struct kad_table *table, const struct node_id *id);
 /* kad_table_wants tells whether a stranger that proves itself would find a place, be it a waiting

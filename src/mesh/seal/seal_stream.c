@@ -211,8 +211,7 @@ static enum status noise_begin(struct seal_stream *stream, struct slice theirs, 
 
 static enum status first_write(struct seal_stream *stream, struct writer *out)
 {
-    uint8_t text[SEAL_TICKET_SIZE];
-    struct writer ticket = writer_over(text, sizeof text);
+    struct writer ticket = writer_local(SEAL_TICKET_SIZE);
 
     if (stream->is_guest)
         seal_ticket_write(&stream->ticket, &ticket);

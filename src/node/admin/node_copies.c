@@ -24,10 +24,9 @@ static void copies_look(struct node *node, uint32_t partition)
 {
     struct node_copies *copies = node->state.copies;
     unsigned live = 0, behind = 0, wanted, level;
-    struct place_owners owners;
     uint64_t first = 0;
+    struct place_owners owners = place_owners(node->place, partition);
 
-    place_owners(node->place, partition, &owners);
     wanted = owners.base_count + owners.gone_count;
     for (uint8_t i = 0; i < owners.base_count; i++) {
         uint64_t id8 = owners.peers[i].id8;
@@ -138,7 +137,7 @@ static bool copies_weigh(struct node *node, unsigned class, struct copies_ratio 
 
         if (!place_is_ours(node->place, p))
             continue;
-        place_owners(node->place, p, &owners);
+        owners = place_owners(node->place, p);
         for (uint8_t i = 0; i < owners.base_count && !is_live; i++)
             is_live = node_peer_is_up(node, owners.peers[i].id8) &&
                       !node_available_lacks(node, owners.peers[i].id8, p);
@@ -259,8 +258,7 @@ void node_copies_message(struct node *node, uint64_t peer, const struct message_
     struct message reply = {.kind = MESSAGE_MESH, .mesh = {.is_reply = 1, .about = MESH_KEYS}};
     struct reader in = reader_over(mesh->facts);
     struct node_peer *known = node_peer(node, peer);
-    uint8_t room[FACTS_SIZE + 8];
-    struct writer out = writer_over(room, sizeof(room));
+    struct writer out = writer_local(FACTS_SIZE + 8);
     struct node_copies_told told;
 
     if (node->phase != NODE_OPEN || !node->place || !known)

@@ -180,8 +180,7 @@ static void jobs_total(struct result_job *job, const struct result_job *jobs, ui
 /* Adds the changes of a replication factor that wait because their coordinator is down. */
 static void jobs_add_stalled(struct node *node, struct result_job *jobs, uint32_t *count)
 {
-    for (uint32_t i = 0; node->place && i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
+    place_each (record, node->place) {
         uint64_t id8 = id_prefix(&record->id);
         struct label name = node_peer_name(node, id8);
         bool is_missing = record->resize.replicas > 0;
@@ -202,8 +201,7 @@ static void jobs_add_moves(struct node *node, struct result_job *jobs, uint32_t 
 {
     uint64_t awaited = node_space_move_awaits(node);
 
-    for (uint32_t i = 0; node->spaces && i < place_spaces_count(node->spaces); i++) {
-        const struct space_record *record = place_spaces_at(node->spaces, i);
+    place_spaces_each (record, node->spaces) {
         uint64_t began_ms = crdt_stamp_ms(record->replicas_stamp);
 
         if (record->settings.is_moving)
@@ -265,8 +263,7 @@ void node_jobs_message(struct node *node, uint64_t peer, const struct frame *fra
                        const struct message *message)
 {
     struct node_task *task = node_broadcast_find(node, &jobs_broadcast, frame->request);
-    uint8_t room[JOB_KINDS * JOB_SIZE];
-    struct writer out = writer_over(room, sizeof(room));
+    struct writer out = writer_local(JOB_KINDS * JOB_SIZE);
     struct message reply = {.kind = MESSAGE_JOBS, .jobs = {.is_reply = 1}};
 
     if (!message->jobs.is_reply) {

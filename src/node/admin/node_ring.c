@@ -73,7 +73,7 @@ void node_ring(struct node *node, const struct op *op, struct result *result)
 
         if (!place_is_ours(node->place, ring->first + i))
             continue;
-        place_owners(node->place, ring->first + i, &owners);
+        owners = place_owners(node->place, ring->first + i);
         node_view_count(node, ring->first + i, &owners, &counts);
         ring_count(&owners, ring, shares, parts ? &parts[i] : &one);
         ring->partitions++;

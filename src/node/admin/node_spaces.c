@@ -180,7 +180,7 @@ uint32_t node_spaces_replicas(struct node *node, struct slice ns)
            partition + 1 < place_partition_count(node->place) &&
            place_partition_class(node->place, partition + 1) == class)
         partition++;
-    place_owners(node->place, partition, &owners);
+    owners = place_owners(node->place, partition);
     return (uint32_t)owners.base_count + owners.gone_count;
 }
 

@@ -76,10 +76,9 @@ uint32_t node_partitions(const struct node *node)
 
 unsigned node_owners(const struct node *node, uint32_t partition, struct node_id *ids)
 {
-    struct place_owners owners;
     unsigned count = 0;
+    struct place_owners owners = place_owners(node->place, partition);
 
-    place_owners(node->place, partition, &owners);
     for (uint8_t i = 0; i < owners.count; i++)
         if (owners.peers[i].is_base)
             ids[count++] = place_find(node->place, owners.peers[i].id8)->id;
@@ -88,10 +87,9 @@ unsigned node_owners(const struct node *node, uint32_t partition, struct node_id
 
 bool node_will_own(const struct node *node, uint32_t partition, const struct node_id *id)
 {
-    struct place_owners owners;
     int rank;
+    struct place_owners owners = place_owners(node->place, partition);
 
-    place_owners(node->place, partition, &owners);
     rank = place_owners_find(&owners, id_prefix(id));
     return rank >= 0 && owners.peers[rank].is_target;
 }

@@ -108,8 +108,7 @@ void node_collect_row(struct node *node, struct node_group *group, const struct 
 static bool collect_start(struct node_group *group, unsigned types)
 {
     const struct op_collection page = collect_page(group);
-    uint8_t path[PATH_SIZE_MAX];
-    struct writer out = writer_over(path, sizeof(path));
+    struct writer out = writer_local(PATH_SIZE_MAX);
 
     group->prefix = page.prefix;
     if (page.start_after.size > 0) {

@@ -282,8 +282,7 @@ bool node_sweep_list(struct node *node, struct node_group *group)
     struct reader in = reader_over(op->kv.body);
     struct node_change change;
     struct slice path;
-    uint8_t name[ROW_NAME_SIZE_MAX];
-    struct writer out = writer_over(name, sizeof(name));
+    struct writer out = writer_local(ROW_NAME_SIZE_MAX);
 
     in.at = group->at;
     if (reader_left(&in) == 0 && group->open == 0 && op->kv.returns_value) {

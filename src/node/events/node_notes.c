@@ -70,8 +70,7 @@ static void notes_fail(struct node *node, const struct node_note *note)
     static const char *const kinds[] = {"__keyspace@", "__keyevent@"};
 
     for (unsigned i = 0; i < 2; i++) {
-        uint8_t buffer[32 + NAME_SIZE_MAX];
-        struct writer prefix = writer_over(buffer, sizeof(buffer));
+        struct writer prefix = writer_local(32 + NAME_SIZE_MAX);
 
         write_slice(&prefix, slice_text(kinds[i]));
         write_bytes(&prefix, note->database.text, note->database.size);
@@ -92,8 +91,7 @@ void node_notes_lost(struct node *node)
 static void notes_update(struct node *node)
 {
     struct node_channels *channels = node->state.channels;
-    uint8_t buffer[NODE_NOTES_MAX * (1 + NS_SIZE_MAX)];
-    struct writer wanted = writer_over(buffer, sizeof(buffer));
+    struct writer wanted = writer_local(NODE_NOTES_MAX * (1 + NS_SIZE_MAX));
     bool ticks = false;
 
     array_each (struct node_note, note, channels->notes, channels->note_count) {
@@ -163,8 +161,7 @@ static bool notes_begin(struct node *node, const struct node_note *wanted, struc
 static bool notes_want_one(struct node *node, struct slice first, struct slice number)
 {
     struct node_note wanted = {.database = label_make(number)};
-    uint8_t buffer[NS_SIZE_MAX];
-    struct writer ns = writer_over(buffer, sizeof(buffer));
+    struct writer ns = writer_local(NS_SIZE_MAX);
 
     write_slice(&ns, slice_text("db"));
     write_slice(&ns, number);
@@ -267,8 +264,7 @@ static enum key_event notes_event(const struct result *result)
 static void notes_say(struct node *node, const char *what, const struct label *database,
                       const struct slice texts[2])
 {
-    SCRATCH uint8_t room[32 + NAME_SIZE_MAX + KEY_SIZE_MAX];
-    struct writer out = writer_over(room, sizeof(room));
+    SCRATCH_WRITER(out, 32 + NAME_SIZE_MAX + KEY_SIZE_MAX);
 
     write_slice(&out, slice_text(what));
     write_bytes(&out, database->text, database->size);
@@ -298,9 +294,8 @@ static void notes_publish(struct node *node, const struct node_note *note, struc
 
 void node_notes_publish(struct node *node, struct slice ns, struct slice key, struct slice events)
 {
-    for (uint32_t i = 0; i < node->state.channels->note_count; i++) {
-        const struct node_note *note = &node->state.channels->notes[i];
-
+    array_each (const struct node_note, note, node->state.channels->notes,
+                node->state.channels->note_count) {
         if (note->is_keys || !slice_equal(notes_ns(note), ns))
             continue;
         for (size_t k = 0; k < events.size; k++)

@@ -115,7 +115,7 @@ static bool watch_is_covered(struct node *node, const struct node_watch *watch,
 
         if (!place_is_ours(node->place, first + i))
             continue;
-        place_owners(node->place, first + i, &owners);
+        owners = place_owners(node->place, first + i);
         missing = owners.gone_count;
         for (uint8_t k = 0; k < owners.count; k++)
             missing += owners.peers[k].is_base &&
@@ -229,10 +229,7 @@ static void watch_judge(struct node *node, struct node_watch *watch)
  * for those, a later judgment only delays the read that makes up for lost notifications. */
 void node_watch_judge(struct node *node, bool is_full)
 {
-    for (uint32_t i = 0; i < node->state.watches->count; i++) {
-        struct node_watch *watch = node->state.watches->items[i];
-
+    pointer_each (struct node_watch, watch, node->state.watches->items, node->state.watches->count)
         if (is_full || watch->op.kind != OP_GET || !watch->turn || watch->unsure)
             watch_judge(node, watch);
-    }
 }

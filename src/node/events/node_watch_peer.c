@@ -18,12 +18,10 @@ static uint64_t watch_since(const struct node *node)
 {
     uint64_t since = 0;
 
-    for (uint32_t i = 0; i < node->state.watches->count; i++) {
-        const struct node_watch *watch = node->state.watches->items[i];
-
+    pointer_each (const struct node_watch, watch, node->state.watches->items,
+                  node->state.watches->count)
         if (!watch->turn && watch->start.stamp && (!since || watch->start.stamp < since))
             since = watch->start.stamp;
-    }
     return since;
 }
 

@@ -72,10 +72,9 @@ void node_gc_was_forgotten(struct node *node)
 /* Tells whether fewer owners stay than may have all that was acknowledged: N-W+1. */
 static bool anew_is_due(struct node *node, uint32_t partition)
 {
-    struct place_owners owners;
     unsigned full;
+    struct place_owners owners = place_owners(node->place, partition);
 
-    place_owners(node->place, partition, &owners);
     full = owners.base_count + owners.gone_count;
     return (owners.is_lost || owners.base_count < full - full / 2) &&
            place_owners_find(&owners, node->self) >= 0;

@@ -8,8 +8,7 @@ static void gc_ask(struct node *node, struct gc_round *round, unsigned at)
     size_t size = 24u * round->item_count;
     struct writer out = effects_writer(node->fx, size);
     struct sync_ballot ours = *sync_ballot(node->sync, round->partition);
-    uint8_t room[SYNC_BALLOT_SIZE_MAX];
-    struct writer ballot = writer_over(room, sizeof(room));
+    struct writer ballot = writer_local(SYNC_BALLOT_SIZE_MAX);
     struct message ask = {.kind = MESSAGE_GC_ASK,
                           .gc_ask = {.partition = round->partition,
                                      .number = round->number,

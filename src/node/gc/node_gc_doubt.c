@@ -35,7 +35,7 @@ void node_gc_doubt_heard(struct node *node, uint64_t peer, uint32_t partition,
     if (!node_gc_is_in_doubt(node, partition) ||
         theirs->begun != sync_ballot(node->sync, partition)->begun)
         return;
-    place_owners(node->place, partition, &owners);
+    owners = place_owners(node->place, partition);
     rank = place_owners_find(&owners, peer);
     voter = rank < 0 ? NULL : doubt_voter(node, partition, (unsigned)rank);
     /* The first ballot is kept, because a later one may only be copied from a third replica. */
@@ -53,10 +53,9 @@ void node_gc_doubt_heard(struct node *node, uint64_t peer, uint32_t partition,
  * an older disk, because a power loss must not lose a write with consistency=one. */
 static bool doubt_may_be_confirmed(struct node *node, uint32_t partition)
 {
-    struct place_owners owners;
     unsigned count = 0, replicas;
+    struct place_owners owners = place_owners(node->place, partition);
 
-    place_owners(node->place, partition, &owners);
     for (uint8_t i = 0; i < owners.count; i++) {
         const struct gc_voter *voter = doubt_voter(node, partition, i);
         uint64_t id8 = owners.peers[i].id8;
@@ -91,10 +90,9 @@ static bool doubt_seems_intact(const struct node *node)
 
 bool node_gc_doubt_waits(struct node *node, uint32_t partition)
 {
-    struct place_owners owners;
     bool waits = false, is_denied = false, is_any_down = false;
+    struct place_owners owners = place_owners(node->place, partition);
 
-    place_owners(node->place, partition, &owners);
     for (uint8_t i = 0; node_gc_is_in_doubt(node, partition) && i < owners.count; i++) {
         uint64_t id8 = owners.peers[i].id8;
         const struct gc_voter *voter = doubt_voter(node, partition, i);
@@ -123,7 +121,7 @@ bool node_gc_doubt_is_unprovable(struct node *node, uint32_t partition,
         sync_ballot_judge(sync_ballot(node->sync, partition), theirs, node->self, true) ==
             SYNC_BEHIND)
         return false;
-    place_owners(node->place, partition, &owners);
+    owners = place_owners(node->place, partition);
     for (unsigned i = 0; i < theirs->count; i++) {
         int rank = place_owners_find(&owners, theirs->owners[i].id8);
 

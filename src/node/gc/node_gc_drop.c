@@ -8,8 +8,7 @@ void node_gc_ballot_row(struct node *node, uint32_t partition, const struct sync
                         bool is_purging, struct store_row *row)
 {
     uint8_t name[5] = {'g', 'c', '/', (uint8_t)(partition >> 8), (uint8_t)partition};
-    uint8_t body[SYNC_BALLOT_SIZE_MAX + 1];
-    struct writer out = writer_over(body, sizeof(body));
+    struct writer out = writer_local(SYNC_BALLOT_SIZE_MAX + 1);
     struct slice key = effects_copy(node->fx, slice_of(name, sizeof(name)));
     struct blob *record;
 

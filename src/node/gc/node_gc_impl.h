@@ -84,7 +84,6 @@ void node_gc_settle(struct node *node, struct gc_round *round);
 /* node_gc_vote.c */
 void node_gc_asked(struct node *node, uint64_t peer, const struct message_gc_ask *ask);
 void node_gc_promise(struct node *node, struct gc_round *round);
-void node_gc_promised(struct node *node, struct gc_round *round);
 void node_gc_stored(struct node *node, const struct node_write *done, enum status status);
 void node_gc_told(struct node *node, uint64_t peer, const struct message_gc_drop *drop);
 

@@ -111,9 +111,8 @@ static bool level_is_same(struct node *node, uint32_t partition, const struct ha
 static bool level_may_purge(struct node *node, uint32_t partition)
 {
     unsigned up = 0, replicas;
-    struct place_owners owners;
+    struct place_owners owners = place_owners(node->place, partition);
 
-    place_owners(node->place, partition, &owners);
     if (!level_is_base(node, partition))
         return !node->is_read_only;
     for (uint8_t i = 0; i < owners.count; i++) {

@@ -22,7 +22,7 @@ unsigned node_gc_owners(struct node *node, uint32_t partition, uint64_t owners[R
     bool is_ours = false;
 
     *absent = 0;
-    place_owners(node->place, partition, &found);
+    found = place_owners(node->place, partition);
     if (found.count != found.base_count || found.count != found.target_count ||
         found.count > REPLICAS_MAX)
         return 0;

@@ -4,8 +4,7 @@
 
 void node_gc_level_send(struct node *node, uint64_t peer, uint32_t partition)
 {
-    uint8_t room[SYNC_BALLOT_SIZE_MAX];
-    struct writer out = writer_over(room, sizeof(room));
+    struct writer out = writer_local(SYNC_BALLOT_SIZE_MAX);
     struct message level = {.kind = MESSAGE_GC_LEVEL,
                             .gc_level = {.partition = (uint16_t)partition}};
     uint32_t count;

@@ -3,7 +3,6 @@
  * that node_gc_settle.c keeps. One owner away, and nothing begins. */
 #include "node_gc_impl.h"
 #include "hint/node_hint.h"
-#include "events/node_watch.h"
 
 #define GC_TURNS 8u      /* one of so many spans of GC_AGAIN_US is each other owner's */
 #define GC_TRIES_MAX 16u /* partitions asked about in one tick for one we may collect */

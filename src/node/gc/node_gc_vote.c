@@ -9,8 +9,7 @@
 static void vote_answer(struct node *node, uint64_t to, const struct message_gc_answer *answer)
 {
     struct message message = {.kind = MESSAGE_GC_ANSWER, .gc_answer = *answer};
-    uint8_t room[SYNC_BALLOT_SIZE_MAX];
-    struct writer out = writer_over(room, sizeof(room));
+    struct writer out = writer_local(SYNC_BALLOT_SIZE_MAX);
 
     if (answer->status == STATUS_STALE || answer->status == STATUS_OK) {
         struct sync_ballot ours = *sync_ballot(node->sync, answer->partition);
@@ -181,7 +180,7 @@ static void vote_void(struct node *node, struct gc_round *round)
     node_gc_end(node, round);
 }
 
-void node_gc_promised(struct node *node, struct gc_round *round)
+static void node_gc_promised(struct node *node, struct gc_round *round)
 {
     struct message_gc_answer answer = {.partition = round->partition, .number = round->number};
     size_t size = gc_bits_size(round);

@@ -60,7 +60,7 @@ static bool give_next(struct node *node, struct hint_owner *owner, struct hint *
         node_hint_lose(node, hint, false);
         return true;
     }
-    place_owners(node->place, hint->partition, &owners);
+    owners = place_owners(node->place, hint->partition);
     if (!place_is_ours(node->place, hint->partition)) { /* another cell's: they compare there */
         node_hint_lose(node, hint, false);
         return true;

@@ -535,8 +535,7 @@ static unsigned policy_used_classes(struct node *node)
 {
     unsigned used = 1; /* the default class */
 
-    for (uint32_t i = 0; node->spaces && i < place_spaces_count(node->spaces); i++) {
-        const struct space_record *space = place_spaces_at(node->spaces, i);
+    place_spaces_each (space, node->spaces) {
         unsigned class = node_class(node, slice_of(space->name, space->name_size));
 
         if (node->now < node->history.lost_at + SETTINGS_US ||
@@ -573,8 +572,7 @@ static void node_policies_share_loss(struct node *node)
     if (any == 0)
         return;
     policy_record_loss(node);
-    for (uint32_t i = 0; i < node->history.count; i++) {
-        struct history_policy *policy = node->history.policies[i];
+    pointer_each (struct history_policy, policy, node->history.policies, node->history.count) {
         uint64_t lost = node->history.lost[node_class(node, policy_name(policy))];
 
         if (lost > policy->lost && policy->keep_ms > 0 && !node_history_is_far(node, lost))

@@ -159,7 +159,7 @@ static void available_count(struct node *node, struct node_availability *state)
 
         if (!place_is_ours(node->place, p))
             continue;
-        place_owners(node->place, p, &owners);
+        owners = place_owners(node->place, p);
         available_tally(node, p, &owners, &tally);
         for (unsigned policy = 0; used[class] >> policy; policy++) {
             struct node_failing one = used[class] >> policy & 1 ? available_judge(&tally, policy)
@@ -229,13 +229,10 @@ static void available_show_move(struct node *node, struct result_cluster *cluste
 {
     uint64_t awaited = node_space_move_awaits(node);
 
-    for (uint32_t i = 0; node->spaces && i < place_spaces_count(node->spaces); i++) {
-        const struct space_record *record = place_spaces_at(node->spaces, i);
-
+    place_spaces_each (record, node->spaces)
         if (record->settings.is_moving && cluster->moving_space.size == 0)
             cluster->moving_space =
                 effects_copy(node->fx, slice_of(record->name, record->name_size));
-    }
     if (awaited != 0)
         cluster->move_awaits = node_peer_name(node, awaited);
 }

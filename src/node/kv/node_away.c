@@ -202,7 +202,7 @@ bool node_away_hedge(struct node *node, struct node_task *task)
     heap_set(&node->timers, &task->timer.in_timers, task->away.turn_end);
     if (task->op.kind != OP_GET || task->away.too || !node_key_is_in_cell(node, task->hash_prefix))
         return true;
-    place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
+    owners = place_owners(node->place, place_partition(node->place, task->hash_prefix));
     if (node_forward_owners(node, task, &owners, ids) == 0 ||
         away_hedges_later(node, task, ids[0]) || !node_may_ask(node, QUORUM_HEDGE, true) ||
         !node_away_send(node, task, ids[0], task->deadline))

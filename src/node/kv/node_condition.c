@@ -26,8 +26,7 @@ void node_coord_wrote(struct node *node, const struct node_task *task,
                       const struct crdt_object *object, struct node_outcome *outcome)
 {
     struct crdt_scope scope = {node->founding.hash_seed, task->op.ns, task->op.key};
-    SCRATCH uint8_t room[CONTEXT_SIZE_MAX];
-    struct writer out = writer_over(room, sizeof(room));
+    SCRATCH_WRITER(out, CONTEXT_SIZE_MAX);
 
     outcome->is_created = task->coord.is_created;
     outcome->expires = task->coord.expires;

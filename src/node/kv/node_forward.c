@@ -198,10 +198,10 @@ bool node_forward_is_first(struct node *node, const struct node_task *task,
 
 bool node_forward_returns(struct node *node, const struct node_task *task)
 {
-    struct place_owners owners;
     int rank;
+    struct place_owners owners =
+        place_owners(node->place, place_partition(node->place, task->hash_prefix));
 
-    place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
     rank = place_owners_find(&owners, node->self);
     /* A forwarded request that waits for a lock would keep outbidding the first owner. */
     if (task->kind == TASK_OP)

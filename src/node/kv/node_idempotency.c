@@ -131,8 +131,7 @@ static void idempotency_look(struct node *node, struct node_task *task)
 static void idempotency_put(struct node *node, struct node_task *task,
                             const struct node_record *value, enum node_idempotency phase)
 {
-    uint8_t room[NODE_RECORD_SIZE_MAX];
-    struct writer out = writer_over(room, sizeof(room));
+    struct writer out = writer_local(NODE_RECORD_SIZE_MAX);
     struct op op = {.kind = OP_PUT, .kv.ttl_ms = ROW_RETRY_TTL_MS};
     struct slice returned = SLICE_NONE;
 

@@ -42,7 +42,7 @@ static bool local_get(struct node *node, const struct op *op, ticket asker)
 
     if (!node_key_is_in_cell(node, prefix))
         return node_hot_get(node, op, asker, row_key);
-    place_owners(node->place, place_partition(node->place, prefix), &owners);
+    owners = place_owners(node->place, place_partition(node->place, prefix));
     if (place_owners_find(&owners, node->self) < 0)
         return node_hot_get(node, op, asker, row_key);
     /* While the partition moves, a read needs an answer from the target as well. */
@@ -96,7 +96,7 @@ static bool local_is_free(struct node *node, struct node_task *task, struct slic
         local_is_queued(node, task, row_key) || node_row_read(node, row_key) ||
         node_row_is_quarantined(node, row_key))
         return false;
-    place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
+    owners = place_owners(node->place, place_partition(node->place, task->hash_prefix));
     node_local_owners(node, task, &owners);
     return task->coord.alone != 0;
 }

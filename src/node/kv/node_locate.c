@@ -164,15 +164,14 @@ void node_locate_found(struct node *node, struct node_task *task, const struct k
 static void locate_asked(struct node *node, uint64_t peer, uint64_t request, uint64_t hash)
 {
     struct place_owners owners = {0};
-    uint8_t room[SET_MAX * WIRE_CONTACT_SIZE_MAX];
-    struct writer out = writer_over(room, sizeof(room));
+    struct writer out = writer_local(SET_MAX * WIRE_CONTACT_SIZE_MAX);
     struct message located = {.kind = MESSAGE_LOCATED, .located = {.hash = hash}};
     uint32_t partition;
 
     if (!node->place || node->phase != NODE_OPEN)
         return;
     partition = place_partition(node->place, hash);
-    place_owners(node->place, partition, &owners);
+    owners = place_owners(node->place, partition);
     for (uint8_t i = 0; i < owners.count; i++) {
         const struct swim_view *view = swim_find(node->swim, owners.peers[i].id8);
         struct contact contact;

@@ -25,7 +25,7 @@ static bool retry_has_new_route(struct node *node, const struct node_task *task)
 
     if (task->op.kind != OP_GET || !node->place)
         return false;
-    place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
+    owners = place_owners(node->place, place_partition(node->place, task->hash_prefix));
     for (uint8_t i = 0; i < owners.count; i++) {
         uint64_t id8 = owners.peers[i].id8;
         const struct node_peer *peer = id8 == node->self ? NULL : node_peer(node, id8);
@@ -46,7 +46,7 @@ static bool retry_may_help(struct node *node, const struct node_task *task)
 
     if (node->now < node->started + SETTLE_US || (node->woke && node->now < node->woke + SETTLE_US))
         return true;
-    place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
+    owners = place_owners(node->place, place_partition(node->place, task->hash_prefix));
     for (uint8_t i = 0; i < owners.base_count; i++)
         if (node_peer_is_up(node, owners.peers[i].id8))
             reachable++;

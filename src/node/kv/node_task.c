@@ -295,7 +295,7 @@ static void task_name_missing(struct node *node, const struct node_task *task,
     if (!node->is_founded ||
         (task->op.kind > OP_DELETE && task->op.kind != OP_SCAN && !node_op_is_write(&task->op)))
         return;
-    place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
+    owners = place_owners(node->place, place_partition(node->place, task->hash_prefix));
     outcome->total = owners.count; /* while they move, those to come are needed as well */
     outcome->required = quorum_required(
         task->op.consistency,

@@ -13,7 +13,7 @@ void node_query_owners(struct node *node, const struct op *op, struct result *re
 
     result->lookup.partition = place_partition(node->place, node_key_prefix(node, op->ns, op->key));
     result->lookup.layout = place_layout(node->place);
-    place_owners(node->place, result->lookup.partition, &owners);
+    owners = place_owners(node->place, result->lookup.partition);
     rows = effects_alloc(node->fx, owners.count * sizeof(*rows) + 1);
     for (uint8_t i = 0; i < owners.count; i++) {
         uint64_t id8 = owners.peers[i].id8;
@@ -47,9 +47,8 @@ static struct slice verify_pack(struct node *node, const struct result *result)
     struct writer out = effects_writer(node->fx, size);
 
     write_u64(&out, result->lookup.layout);
-    for (uint32_t i = 0; i < result->lookup.owner_count; i++) {
-        const struct result_owner *owner = &result->lookup.owners[i];
-
+    array_each (const struct result_owner, owner, result->lookup.owners,
+                result->lookup.owner_count) {
         write_bytes(&out, owner->id.bytes, NODE_ID_SIZE);
         write_u8(&out, owner->name.size);
         write_bytes(&out, owner->name.text, owner->name.size);
@@ -212,8 +211,7 @@ bool node_verify_answered(struct node *node, uint64_t request, const struct quor
 void node_lag_asked(struct node *node, uint64_t peer, const struct frame *frame,
                     const struct message_hint_ask *ask)
 {
-    uint8_t room[HINT_OWNERS_MAX * 8];
-    struct writer out = writer_over(room, sizeof(room));
+    struct writer out = writer_local(HINT_OWNERS_MAX * 8);
     struct message kept = {.kind = MESSAGE_HINT_KEPT};
 
     node_hint_owners(node, ask->row_key, &out);

@@ -130,7 +130,7 @@ static void log_fail(struct node *node, struct node_log *log, enum status status
     log->driver = 0; /* a round that is still running is ignored */
     log_clear(node, log, &waiters);
     blob_drop(&log->found);
-    node_log_move_tasks(&waiters, &log->waiters);
+    list_move_all(&waiters, &log->waiters);
     if (status == STATUS_CONFLICT)
         log_back_off(node, log);
     if (status == STATUS_NO_SPACE)
@@ -331,7 +331,7 @@ static void log_commit(struct node *node, struct node_log *log, struct list *don
     if (log->next && node_log_tail_decode(blob_slice(log->next), &tail))
         log_note_tail(node, log, &tail);
     if (log->next && log->chosen) {
-        node_log_move_tasks(done, &log->chosen->barriers);
+        list_move_all(done, &log->chosen->barriers);
         list_push_back(&log->installed, &log->chosen->in_log);
         log->chosen = NULL;
     }
@@ -339,7 +339,7 @@ static void log_commit(struct node *node, struct node_log *log, struct list *don
     log->proposed = NULL;
     if (log_has_rows(entry)) {
         log->chosen = entry;
-        node_log_move_tasks(done, &entry->waiters);
+        list_move_all(done, &entry->waiters);
         node_log_end_chunks(node, &entry->chunks_stored, CHUNKS_CHOSEN);
         if (!list_is_empty(&entry->barriers))
             log->flush_at = node->now;

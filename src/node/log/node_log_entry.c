@@ -7,14 +7,6 @@
 #define ENTRY_SIZE_MAX (1u << 20) /* bytes, unless one request has more */
 #define CHUNKED_KEYS_MAX 4u       /* whose chunks are written at once */
 
-void node_log_move_tasks(struct list *to, struct list *from)
-{
-    struct list *link;
-
-    while ((link = list_pop_front(from)))
-        list_push_back(to, link);
-}
-
 struct log_entry *node_log_entry_new(struct node_log *log)
 {
     struct log_entry *entry = calloc(1, sizeof(*entry));
@@ -72,8 +64,8 @@ void node_log_entry_free(struct node *node, struct node_log *log, struct log_ent
         blob_drop(&changes[i].value);
         blob_drop(&changes[i].base);
     }
-    node_log_move_tasks(waiters, &entry->waiters);
-    node_log_move_tasks(waiters, &entry->barriers);
+    list_move_all(waiters, &entry->waiters);
+    list_move_all(waiters, &entry->barriers);
     node_log_end_chunks(node, &entry->chunks_new, CHUNKS_UNKNOWN);
     node_log_end_chunks(node, &entry->chunks_writing, CHUNKS_UNKNOWN);
     node_log_end_chunks(node, &entry->chunks_stored, CHUNKS_UNKNOWN);

@@ -191,7 +191,6 @@ uint64_t node_log_touch(struct node *node, struct node_log *log);
 enum status node_log_store_chunks(struct node *node, struct log_entry *entry);
 /* Ends the tasks from node_chunks_detach in a list. */
 void node_log_end_chunks(struct node *node, struct list *holders, enum chunks_outcome outcome);
-void node_log_move_tasks(struct list *to, struct list *from);
 
 /* --- node_log_delay.c */
 

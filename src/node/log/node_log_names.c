@@ -129,7 +129,7 @@ static void walk_free(struct node_log *log, struct log_walk *walk)
 void node_log_walks_clear(struct node_log *log, struct list *waiters)
 {
     list_each_safe (struct log_walk, walk, &log->walks, in_log) {
-        node_log_move_tasks(waiters, &walk->waiter);
+        list_move_all(waiters, &walk->waiter);
         walk_free(log, walk);
     }
 }

@@ -97,7 +97,7 @@ void node_log_rows_clear(struct node_log *log, struct list *waiters)
     void *row;
 
     while (map_next(&log->rows, NULL, NULL, &row)) {
-        node_log_move_tasks(waiters, &((struct log_row *)row)->waiters);
+        list_move_all(waiters, &((struct log_row *)row)->waiters);
         row_free(log, row);
     }
 }

@@ -95,10 +95,9 @@ static void trust_match(struct node *node, struct node_log *log, uint64_t peer,
                         struct slice digests)
 {
     struct reader in = reader_over(digests);
-    struct place_owners owners;
     int rank;
+    struct place_owners owners = place_owners(node->place, log->first_partition);
 
-    place_owners(node->place, log->first_partition, &owners);
     rank = place_owners_find(&owners, peer);
     for (uint32_t i = 0; rank >= 0 && i < log->partition_count; i++) {
         uint32_t partition = log->first_partition + i;
@@ -132,7 +131,7 @@ void node_log_compare(struct node *node, struct node_log *log)
     if (log->comparisons < COMPARE_DOUBLINGS)
         log->comparisons++;
     trust_match(node, log, node->self, SLICE_NONE);
-    place_owners(node->place, log->first_partition, &owners);
+    owners = place_owners(node->place, log->first_partition);
     for (uint8_t i = 0; log->untrusted > 0 && i < owners.count; i++)
         if (owners.peers[i].id8 != node->self && node_peer_is_reachable(node, owners.peers[i].id8))
             (void)node_send_plain(node, owners.peers[i].id8, &ask);

@@ -336,10 +336,7 @@ void node_strong_unblock(struct node_task *round)
 
 void node_strong_unpark(struct node_task *round)
 {
-    struct list *link;
-
-    while ((link = list_pop_front(&round->round.parked)))
-        list_push_back(&round->round.waiting, link);
+    list_move_all(&round->round.waiting, &round->round.parked);
 }
 
 /* Returns the next waiting task that nothing blocks. Blocked tasks are set aside. */

@@ -124,7 +124,7 @@ bool node_strong_hand_over(struct node *node, struct node_task *round)
     if (!entry_peer || entry_peer != before || slot->moves > 0 ||
         !list_is_empty(&round->round.waiting) || !list_is_empty(&round->round.blocked))
         return false;
-    place_owners(node->place, place_partition(node->place, round->hash_prefix), &owners);
+    owners = place_owners(node->place, place_partition(node->place, round->hash_prefix));
     if (!node_forward_all_own(node, &owners) || place_owners_find(&owners, entry_peer) < 0)
         return false;
     node_strong_note_proposer(node, round, entry_peer);

@@ -274,7 +274,7 @@ static int lease_rank(struct node *node, struct slice row_key)
 
     if (!node->place || store_key_split(row_key, &prefix, &ns, &key) != STATUS_OK)
         return -1;
-    place_owners(node->place, place_partition(node->place, prefix), &owners);
+    owners = place_owners(node->place, place_partition(node->place, prefix));
     return place_owners_find(&owners, node->self);
 }
 

@@ -61,9 +61,9 @@ static bool space_is_exempt(const struct op *op)
 static bool space_lacks_quorum(struct node *node, const struct node_task *task)
 {
     unsigned base = 0, target = 0, full = 0;
-    struct place_owners owners;
+    struct place_owners owners =
+        place_owners(node->place, place_partition(node->place, task->hash_prefix));
 
-    place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
     for (uint8_t i = 0; i < owners.count; i++) {
         uint64_t id8 = owners.peers[i].id8;
 
@@ -140,7 +140,7 @@ void node_strong_name_full(struct node *node, const struct node_task *task,
     struct place_owners owners;
 
     outcome->acks = outcome->absent_count = 0;
-    place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
+    owners = place_owners(node->place, place_partition(node->place, task->hash_prefix));
     for (uint8_t i = 0; i < owners.count; i++)
         if (node_peer_is_full(node, owners.peers[i].id8))
             node_outcome_lacks(outcome, owners.peers[i].id8);

@@ -5,8 +5,7 @@
 
 void node_strong_table_replay(struct node_task *task, const struct crdt_once *known)
 {
-    uint8_t buffer[32];
-    struct writer reply = writer_over(buffer, sizeof(buffer));
+    struct writer reply = writer_local(32);
 
     table_reply_repeated(known->revision, known->is_created, &reply);
     node_task_answer(task, writer_done(&reply), known->revision);

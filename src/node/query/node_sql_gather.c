@@ -188,12 +188,11 @@ static unsigned gathering_choose(struct node *node, const struct sql_gathering *
 {
     uint32_t partition = gathering->first + index, tries = gathering->slots[index].tries;
     uint32_t start = partition * BLOCKS / place_class_count(node->place, gathering->class) + tries;
-    struct place_owners owners;
     uint8_t order[SET_MAX];
     unsigned count, size = 0;
     int base, target;
+    struct place_owners owners = place_owners(node->place, partition);
 
-    place_owners(node->place, partition, &owners);
     count = owners_sort(node, &owners, usable, order);
     base = quorum_required(gathering->consistency, owners.base_count);
     target = quorum_required(gathering->consistency, owners.target_count);

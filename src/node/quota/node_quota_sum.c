@@ -41,10 +41,9 @@ void node_quota_change(struct node_quotas *quotas, struct node_quota *quota, uin
 /* A recovering replica has only some rows, so it reports a partition only if no other one can. */
 uint64_t node_quota_reporter(struct node *node, uint32_t partition)
 {
-    struct place_owners owners;
     uint64_t fallback = 0;
+    struct place_owners owners = place_owners(node->place, partition);
 
-    place_owners(node->place, partition, &owners);
     for (uint8_t i = 0; i < owners.base_count; i++) {
         uint64_t id8 = owners.peers[i].id8;
 

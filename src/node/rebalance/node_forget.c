@@ -81,11 +81,10 @@ static bool forget_may(struct node *node, uint64_t id8)
 static bool forget_is_covered(struct node *node, uint64_t subject)
 {
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
-        struct place_owners owners;
         unsigned full, sound = 0, future = 0;
         bool is_concerned = false;
+        struct place_owners owners = place_owners(node->place, p);
 
-        place_owners(node->place, p, &owners);
         full = owners.base_count + owners.gone_count;
         for (uint8_t i = 0; i < owners.base_count; i++) {
             is_concerned |= owners.peers[i].id8 == subject;

@@ -45,7 +45,7 @@ bool node_handoff_is_left(struct node *node, uint32_t partition)
     (void)sync_fingerprint(node->sync, partition, &rows);
     if (rows == 0)
         return false;
-    place_owners(node->place, partition, &owners);
+    owners = place_owners(node->place, partition);
     return handoff_is_others(node, partition, &owners);
 }
 
@@ -148,19 +148,18 @@ static void handoff_fill(struct node *node)
 
 static void handoff_offer_to(struct node *node, uint64_t peer)
 {
-    uint8_t room[HANDOFF_OFFERS_MAX * HANDOFF_OFFER_SIZE];
-    struct writer out = writer_over(room, sizeof(room));
+    struct writer out = writer_local(HANDOFF_OFFERS_MAX * HANDOFF_OFFER_SIZE);
     struct message offer = {.kind = MESSAGE_HAND_OFFER,
                             .hand_offer = {.layout = node->state.handoffs->layout}};
 
-    for (unsigned i = 0; i < HANDOFF_OFFERS_MAX; i++) {
-        const struct node_handoff *handoff = &node->state.handoffs->items[i];
+    array_each (const struct node_handoff, handoff, node->state.handoffs->items,
+                HANDOFF_OFFERS_MAX) {
         struct place_owners owners;
         int owner;
 
         if (!handoff->is_active)
             continue;
-        place_owners(node->place, handoff->partition, &owners);
+        owners = place_owners(node->place, handoff->partition);
         owner = place_owners_find(&owners, peer);
         if (owner < 0 || handoff->confirmed >> owner & 1)
             continue;
@@ -199,16 +198,15 @@ bool node_handoff_offers(void *context, uint64_t peer, uint16_t partition)
     if (!handoff || handoff->drop != DROP_NONE ||
         node->state.handoffs->layout != place_layout(node->place))
         return false;
-    place_owners(node->place, partition, &owners);
+    owners = place_owners(node->place, partition);
     return place_owners_find(&owners, peer) >= 0;
 }
 
 /* Tells whether the owners have confirmed what is there now. */
 bool node_handoff_is_confirmed(struct node *node, const struct node_handoff *handoff)
 {
-    struct place_owners owners;
+    struct place_owners owners = place_owners(node->place, handoff->partition);
 
-    place_owners(node->place, handoff->partition, &owners);
     return handoff->is_active && handoff_is_others(node, handoff->partition, &owners) &&
            node_handoff_is_enough(node, &owners, handoff->confirmed) &&
            node_handoff_is_same(node, handoff);
@@ -229,7 +227,7 @@ void node_handoff_taken(struct node *node, uint64_t peer, const struct message_h
 
         if (!handoff || handoff->token != token)
             continue;
-        place_owners(node->place, handoff->partition, &owners);
+        owners = place_owners(node->place, handoff->partition);
         owner = place_owners_find(&owners, peer);
         if (owner >= 0 && node_handoff_is_same(node, handoff))
             handoff->confirmed |= (uint16_t)(1u << owner);
@@ -254,9 +252,9 @@ static bool handoff_has_rows(struct node *node)
 bool node_handoff_holds_back(struct node *node)
 {
     struct node_handoffs *handoffs = node->state.handoffs;
-    struct place_owners owners;
+    struct place_owners owners =
+        place_owners(node->place, place_partition(node->place, node->self));
 
-    place_owners(node->place, place_partition(node->place, node->self), &owners);
     handoffs->is_join_due = !node_is_counted(node) ||
                             (node_place_state(node) == PLACE_OUT && node_is_ownerless(node)) ||
                             (owners.base_count > 0 && handoff_has_rows(node));

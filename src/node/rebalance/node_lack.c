@@ -48,9 +48,8 @@ static bool lack_is_untold(struct node *node)
 
 static bool lack_is_only_replica(struct node *node, uint32_t partition)
 {
-    struct place_owners owners;
+    struct place_owners owners = place_owners(node->place, partition);
 
-    place_owners(node->place, partition, &owners);
     return owners.base_count == 1 && node_is_in_base(node, &owners);
 }
 

@@ -11,10 +11,9 @@
 bool node_gc_left_is_old(struct node *node, uint64_t peer, uint32_t partition)
 {
     struct node_handoff *handoff = node_handoff_find(node->state.handoffs, partition);
-    struct place_owners owners;
     int owner;
+    struct place_owners owners = place_owners(node->place, partition);
 
-    place_owners(node->place, partition, &owners);
     owner = place_owners_find(&owners, peer);
     if (!handoff || owner < 0)
         return false; /* we look for owners first */

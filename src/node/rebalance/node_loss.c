@@ -33,7 +33,7 @@ void node_loss_check(struct node *node)
     struct place_owners owners;
 
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
-        place_owners(node->place, p, &owners);
+        owners = place_owners(node->place, p);
         if (owners.is_lost ||
             (owners.gone_count > 0 && loss_has_majority(node, p, &owners, earlier)))
             classes |= 1u << place_partition_class(node->place, p);
@@ -98,7 +98,7 @@ unsigned node_loss_in_recovery(struct node *node)
 
         if (!node_lacks(node, p))
             continue;
-        place_owners(node->place, p, &owners);
+        owners = place_owners(node->place, p);
         if (node_is_in_base(node, &owners) &&
             owners.base_count < place_replicas(node->place, class) &&
             loss_has_majority(node, p, &owners, earlier))

@@ -68,7 +68,7 @@ void node_marks_trim(struct node *node)
 
         if (!node->state.move->pulled[p].peers[0] && !node->state.move->given[p].peers[0])
             continue;
-        place_owners(node->place, p, &owners);
+        owners = place_owners(node->place, p);
         if (place_owners_find(&owners, node->self) < 0)
             node->state.move->pulled[p] = node->state.move->given[p] =
                 (struct node_marks){.target = 0};
@@ -88,7 +88,7 @@ void node_marks_add(struct node *node, uint32_t partition, uint64_t id8, bool is
     uint16_t number;
 
     ensure(partition < place_partition_max(node->place));
-    place_owners(node->place, partition, &owners);
+    owners = place_owners(node->place, partition);
     if (!peer || !marks_counts(&owners, id8, !is_given))
         return;
     number = (uint16_t)(pool_index(&node->peers, peer) + 1u);

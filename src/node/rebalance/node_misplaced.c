@@ -212,7 +212,7 @@ static bool misplaced_row(struct node *node, const struct store_row *row)
     if (misplaced_is_moving(node, row->key))
         return misplaced_move(node, row->key, body);
     partition = place_partition(node->place, bytes_load_u64(row->key.data));
-    place_owners(node->place, partition, &owners);
+    owners = place_owners(node->place, partition);
     is_mine = misplaced_is_mine(node, partition);
     if (!is_mine && owners.base_count > 0 && !misplaced_is_old(node)) {
         misplaced->is_failed = true; /* handed to the owners by its number, as ever */

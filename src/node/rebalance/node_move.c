@@ -38,12 +38,11 @@ static void move_begin(struct node *node)
 
 bool node_move_is_whole(struct node *node, uint32_t partition, enum place_state state)
 {
-    struct place_owners owners;
     unsigned others, full, enough, pulled;
     bool is_base;
     int rank;
+    struct place_owners owners = place_owners(node->place, partition);
 
-    place_owners(node->place, partition, &owners);
     rank = place_owners_find(&owners, node->self);
     is_base = rank >= 0 && owners.peers[rank].is_base;
     others = owners.base_count - (unsigned)is_base;
@@ -136,7 +135,7 @@ static bool move_is_stranded(struct node *node)
     bool is_any = false;
 
     for (uint32_t p = 0; p < place_partition_count(node->place) && !is_any; p++) {
-        place_owners(node->place, p, &owners);
+        owners = place_owners(node->place, p);
         is_any = owners.target_count == 0 && place_owners_find(&owners, node->self) >= 0;
     }
     return is_any;

@@ -55,11 +55,10 @@ static void job_count(struct node *node, enum place_state state, struct result_j
                       struct job_sample *sample)
 {
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
-        struct place_owners owners;
         bool is_base;
         int rank;
+        struct place_owners owners = place_owners(node->place, p);
 
-        place_owners(node->place, p, &owners);
         rank = place_owners_find(&owners, node->self);
         is_base = rank >= 0 && owners.peers[rank].is_base;
         if (rank < 0 || (state == PLACE_LEAVING && !is_base))

@@ -36,7 +36,7 @@ static bool new_owner_others_said(struct node *node, bool is_asked)
 
         if (!new_owner_concerns(node, p))
             continue;
-        place_owners(node->place, p, &owners);
+        owners = place_owners(node->place, p);
         for (uint8_t i = owners.base_count; i < owners.count; i++)
             if (owners.peers[i].id8 != node->self &&
                 !(is_asked && node_forget_agrees(node, owners.peers[i].id8, FORGET_DONE)))
@@ -52,7 +52,7 @@ bool node_new_owner_gains(struct node *node)
 
         if (!new_owner_concerns(node, p))
             continue;
-        place_owners(node->place, p, &owners);
+        owners = place_owners(node->place, p);
         for (uint8_t i = 0; i < owners.count; i++)
             if (owners.peers[i].id8 == node->self && owners.peers[i].is_target &&
                 (!owners.peers[i].is_base || node_resize_covers(node, p)))

@@ -39,7 +39,7 @@ static uint32_t owed_hash_owners(struct node *node, uint32_t partition)
 
     if (!place_owns(node->place, partition, node->self))
         return 0;
-    place_owners(node->place, partition, &owners);
+    owners = place_owners(node->place, partition);
     for (uint8_t i = 0; i < owners.count; i++)
         hash += (uint32_t)owners.peers[i].id8; /* ids are random */
     return hash | 1;

@@ -173,8 +173,8 @@ void node_preview(struct node *node, const struct op *op, struct result *result)
     for (uint32_t p = 0; before && after && p < place_partition_count(node->place); p++) {
         struct place_owners was, is;
 
-        place_owners(before, p, &was);
-        place_owners(after, p, &is);
+        was = place_owners(before, p);
+        is = place_owners(after, p);
         preview_compare(node, &was, &is, &preview);
     }
     if (result->status == STATUS_OK)

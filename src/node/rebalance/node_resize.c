@@ -130,11 +130,10 @@ void node_resize_verify(struct node *node)
     uint32_t count = resize.replicas > 0 ? place_class_count(node->place, resize.class) : 0;
 
     for (uint32_t p = first; p < first + count; p++) {
-        struct place_owners owners;
         uint32_t rows;
         int rank;
+        struct place_owners owners = place_owners(node->place, p);
 
-        place_owners(node->place, p, &owners);
         rank = place_owners_find(&owners, node->self);
         (void)sync_fingerprint(node->sync, p, &rows);
         if (rows > 0 && rank >= 0 && owners.peers[rank].is_target && resize_shrinks(&owners))
@@ -144,11 +143,10 @@ void node_resize_verify(struct node *node)
 
 bool node_resize_has_copied(struct node *node, uint32_t partition)
 {
-    struct place_owners owners;
     unsigned sources = node_marks_count(&node->state.move->pulled[partition]), up = 0, full, needed;
     int rank;
+    struct place_owners owners = place_owners(node->place, partition);
 
-    place_owners(node->place, partition, &owners);
     rank = place_owners_find(&owners, node->self);
     if (rank < 0 || !owners.peers[rank].is_target)
         return true;
@@ -170,10 +168,9 @@ bool node_resize_is_confirmed(struct node *node)
     uint32_t first = place_class_first(node->place, class);
 
     for (uint32_t p = first; p < first + place_class_count(node->place, class); p++) {
-        struct place_owners owners;
         unsigned confirmed = 0;
+        struct place_owners owners = place_owners(node->place, p);
 
-        place_owners(node->place, p, &owners);
         for (uint8_t i = 0; i < owners.count; i++) {
             if (!owners.peers[i].is_target)
                 continue;

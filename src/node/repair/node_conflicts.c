@@ -97,9 +97,8 @@ void node_conflicts_reset(struct node *node)
 static uint64_t conflicts_in_cell(struct node *node)
 {
     uint64_t rows = node_conflicts_count(node);
-    struct place_owners owners;
+    struct place_owners owners = place_owners(node->place, 0);
 
-    place_owners(node->place, 0, &owners);
     list_each (const struct node_peer, peer, &node->peer_list, in_peers) {
         const struct place_record *record = place_find(node->place, peer->id8);
 

@@ -111,11 +111,10 @@ void node_quarantine_ended(struct node *node, struct node_task *task, enum statu
 static bool quarantine_is_possible(struct node *node, const struct node_quarantined *row,
                                    uint64_t prefix, enum consistency *consistency)
 {
-    struct place_owners owners;
     unsigned others, sound;
     int rank;
+    struct place_owners owners = place_owners(node->place, place_partition(node->place, prefix));
 
-    place_owners(node->place, place_partition(node->place, prefix), &owners);
     rank = place_owners_find(&owners, node->self);
     others = owners.base_count - (unsigned)(rank >= 0 && owners.peers[rank].is_base);
     /* N - W + 1 others: one of two owners, else as many as a read of all would need. Where fewer

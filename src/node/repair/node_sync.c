@@ -98,8 +98,7 @@ static void batch_settle(struct node *node, struct node_batch *batch)
         /* not even named: the asker's round times out and comes again */
     } else if (done.is_give) {
         const struct sync_ballot *ballot = sync_ballot(node->sync, done.partition);
-        uint8_t room[SYNC_BALLOT_SIZE_MAX];
-        struct writer out = writer_over(room, sizeof(room));
+        struct writer out = writer_local(SYNC_BALLOT_SIZE_MAX);
         struct message message = {.kind = MESSAGE_AE_ITEMS,
                                   .ae_items = {.round = done.round,
                                                .question = done.token,

@@ -60,8 +60,7 @@ static void take_sort(struct node *node, struct reader *in, struct writer *taken
 
 void node_take_offered(struct node *node, uint64_t peer, const struct message_hand_offer *offer)
 {
-    uint8_t room[HANDOFF_OFFERS_MAX * 6];
-    struct writer taken = writer_over(room, sizeof(room));
+    struct writer taken = writer_local(HANDOFF_OFFERS_MAX * 6);
     struct reader in = reader_over(offer->offers);
     struct node_take *take = take_find(node, 0);
     struct sync_taking taking = {.peer = peer};
@@ -101,8 +100,7 @@ void node_take_pulled(struct node *node, const struct sync_output *fact)
 void node_take_done(struct node *node, const struct sync_output *done)
 {
     struct node_take *take = take_find(node, done->peer);
-    uint8_t room[HANDOFF_OFFERS_MAX * 6];
-    struct writer taken = writer_over(room, sizeof(room));
+    struct writer taken = writer_local(HANDOFF_OFFERS_MAX * 6);
     uint32_t count = 0;
 
     ensure(!take || take->count <= HANDOFF_OFFERS_MAX);

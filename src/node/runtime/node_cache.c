@@ -16,8 +16,7 @@ static void cache_keep_metadata(void *context, struct slice row_key, struct slic
 {
     struct node *node = context;
     SCRATCH struct crdt_object object;
-    SCRATCH uint8_t buffer[METADATA_SIZE_MAX];
-    struct writer out = writer_over(buffer, sizeof buffer);
+    SCRATCH_WRITER(out, METADATA_SIZE_MAX);
     struct slice bytes =
         slice_of(record.data + STORE_RECORD_HEADER, record.size - STORE_RECORD_HEADER);
 

@@ -502,14 +502,11 @@ static void clock_show_aftermath(const struct node *node, struct result_cluster 
 
     if (crdt_stamp_ms(latest) > node->wall_ms + SET_BACK_MS)
         cluster->stamps_ahead_ms = crdt_stamp_ms(latest) - node->wall_ms;
-    for (uint32_t i = 0; i < history->count; i++) {
-        const struct history_policy *policy = history->policies[i];
-
+    pointer_each (const struct history_policy, policy, history->policies, history->count)
         if (!node_policy_is_backup(policy) && node_policy_is_complete(policy) &&
             (node_history_is_far(node, node_policy_since(policy)) ||
              node_history_is_far(node, policy->read)))
             cluster->future_history = label_make(slice_of(policy->name, policy->name_size));
-    }
 }
 
 void node_clock_show(struct node *node, struct result_cluster *cluster)

@@ -57,8 +57,7 @@ struct slice node_row_key(const struct node *node, struct slice ns, struct slice
 
 uint64_t node_founding_sum(const struct founding_record *record)
 {
-    uint8_t room[256];
-    struct writer out = writer_over(room, sizeof(room));
+    struct writer out = writer_local(256);
     uint8_t key[HASH_SEED_SIZE] = {0};
 
     if (wire_founding_encode(record, &out) != STATUS_OK)

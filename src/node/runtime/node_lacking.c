@@ -98,7 +98,7 @@ static bool available_is_lagging(struct node *node, uint32_t partition)
 
     if (!sync_is_outdated(node->sync, partition) || !place_owns(node->place, partition, node->self))
         return false;
-    place_owners(node->place, partition, &owners);
+    owners = place_owners(node->place, partition);
     for (uint8_t i = 0; i < owners.base_count; i++)
         if (owners.peers[i].id8 != node->self && node_rank(node, owners.peers[i].id8) != RANK_ALIVE)
             return true;
@@ -154,7 +154,7 @@ static void available_note_loss(struct node *node)
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
         unsigned lacking = 0;
 
-        place_owners(node->place, p, &owners);
+        owners = place_owners(node->place, p);
         for (uint8_t i = 0; i < owners.count; i++)
             lacking +=
                 owners.peers[i].is_base && node_available_lacks(node, owners.peers[i].id8, p);

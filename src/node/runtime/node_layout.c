@@ -116,7 +116,7 @@ bool node_key_is_in_cell(const struct node *node, uint64_t hash_prefix)
     partition = place_partition(node->place, hash_prefix);
     if (place_is_ours(node->place, partition))
         return true;
-    place_owners(node->place, partition, &owners);
+    owners = place_owners(node->place, partition);
     return owners.base_count > 0; /* the list is of two cells */
 }
 

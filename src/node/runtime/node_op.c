@@ -73,8 +73,7 @@ bool node_op_keep(struct op *kept, struct blob **memory, const struct op *op)
 struct hash16 node_idempotency_hash(const struct node *node, struct slice ns, struct slice key,
                                     struct slice text)
 {
-    SCRATCH uint8_t room[4 + NS_SIZE_MAX + KEY_SIZE_MAX + IDEMPOTENCY_SIZE_MAX + 2];
-    struct writer out = writer_over(room, sizeof(room));
+    SCRATCH_WRITER(out, 4 + NS_SIZE_MAX + KEY_SIZE_MAX + IDEMPOTENCY_SIZE_MAX + 2);
 
     write_bytes(&out, "op", 3);
     write_slice(&out, ns);

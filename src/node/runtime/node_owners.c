@@ -23,7 +23,7 @@ bool node_owners_known(struct node *node, uint32_t partition, struct place_owner
     const struct node_found *found;
 
     *layout = place_layout(node->place);
-    place_owners(node->place, partition, owners);
+    *owners = place_owners(node->place, partition);
     if (owners->base_count > 0 || place_is_ours(node->place, partition))
         return true;
     found = node_owners_found(node, partition);
@@ -135,12 +135,12 @@ uint32_t node_gather_last(struct node *node, uint32_t partition)
     uint32_t next = place_partition_next(node->place, partition);
     struct place_owners owners, others;
 
-    place_owners(node->place, partition, &owners);
+    owners = place_owners(node->place, partition);
     if (owners.count == 0)
         return located_last(node, partition);
     for (; next == partition + 1 && next < place_partition_count(node->place);
          next = place_partition_next(node->place, partition)) {
-        place_owners(node->place, next, &others);
+        others = place_owners(node->place, next);
         if (next == place_class_first(node->place, place_partition_class(node->place, next)) ||
             !owners_are_alike(&owners, &others))
             break;
@@ -188,7 +188,7 @@ static bool cover_check(struct node *node, unsigned class, enum consistency cons
 
         if (!place_is_ours(node->place, p))
             continue;
-        place_owners(node->place, p, &owners);
+        owners = place_owners(node->place, p);
         for (uint8_t i = 0; i < owners.count; i++) {
             bool is_in = cover_has_peer(peers, count, owners.peers[i].id8);
 
@@ -223,9 +223,8 @@ bool node_list_covers(struct node *node, unsigned class, enum consistency consis
 
 bool node_is_owner(struct node *node, uint32_t partition)
 {
-    struct place_owners owners;
+    struct place_owners owners = place_owners(node->place, partition);
 
-    place_owners(node->place, partition, &owners);
     return place_owners_find(&owners, node->self) >= 0;
 }
 
@@ -238,9 +237,8 @@ bool node_is_in_base(const struct node *node, const struct place_owners *owners)
 
 bool node_is_base_owner(struct node *node, uint32_t partition)
 {
-    struct place_owners owners;
+    struct place_owners owners = place_owners(node->place, partition);
 
-    place_owners(node->place, partition, &owners);
     return node_is_in_base(node, &owners);
 }
 

@@ -13,8 +13,7 @@
 static void persist_named(struct node *node, struct store_row *row, const char *prefix,
                           const struct node_id *id, struct slice body)
 {
-    uint8_t name[16 + NODE_ID_SIZE];
-    struct writer out = writer_over(name, sizeof(name));
+    struct writer out = writer_local(16 + NODE_ID_SIZE);
 
     write_slice(&out, slice_text(prefix));
     write_bytes(&out, id->bytes, NODE_ID_SIZE);
@@ -54,8 +53,7 @@ static uint32_t persist_with_places(struct node *node, struct store_row *rows)
 void node_persist_place(struct node *node, const struct place_record *record)
 {
     struct store_row *row = effects_alloc(node->fx, 3 * sizeof(*row));
-    uint8_t room[PLACE_RECORD_SIZE_MAX];
-    struct writer out = writer_over(room, sizeof(room));
+    struct writer out = writer_local(PLACE_RECORD_SIZE_MAX);
 
     if (node->phase == NODE_READING || wire_place_encode(record, &out) != STATUS_OK)
         return;
@@ -90,8 +88,7 @@ static uint32_t persist_lists(struct node *node, struct store_row *rows)
         if (id_prefix(&view->id) != node->self)
             persist_named(node, &rows[count++], NODE_SYS_MEMBER, &view->id, view->record_bytes);
     for (uint32_t i = 0; node->place && i < place_count(node->place); i++) {
-        uint8_t room[PLACE_RECORD_SIZE_MAX];
-        struct writer out = writer_over(room, sizeof(room));
+        struct writer out = writer_local(PLACE_RECORD_SIZE_MAX);
         const struct place_record *place = place_at(node->place, i);
 
         if (wire_place_encode(place, &out) == STATUS_OK)

@@ -15,12 +15,9 @@ bool node_policy_is_complete(const struct history_policy *policy)
 
 struct history_policy *node_policy(const struct node *node, struct slice name)
 {
-    for (uint32_t i = 0; i < node->history.count; i++) {
-        struct history_policy *policy = node->history.policies[i];
-
+    pointer_each (struct history_policy, policy, node->history.policies, node->history.count)
         if (slice_equal(slice_of(policy->name, policy->name_size), name))
             return policy;
-    }
     return NULL;
 }
 

@@ -43,8 +43,7 @@ static struct message list_encode(struct node *node, const struct replicated_lis
 static void list_row(struct node *node, const struct replicated_list *list, const void *entry,
                      struct store_row *row)
 {
-    uint8_t name[REPLICATED_NAME_MAX];
-    struct writer key = writer_over(name, sizeof(name)), body;
+    struct writer key = writer_local(REPLICATED_NAME_MAX), body;
     struct message message;
 
     write_slice(&key, slice_text(list->prefix));
@@ -165,8 +164,7 @@ void node_replicated_load(struct node *node, struct slice key, struct slice body
 
 struct message node_replicated_message(struct node *node, enum subsystem list, const void *entry)
 {
-    uint8_t name[REPLICATED_NAME_MAX];
-    struct writer unused = writer_over(name, sizeof(name));
+    struct writer unused = writer_local(REPLICATED_NAME_MAX);
 
     return list_encode(node, list_of(node, list), entry, &unused);
 }

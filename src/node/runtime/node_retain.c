@@ -177,7 +177,7 @@ void node_policy_count(struct node *node, struct slice ns, uint32_t partition, u
 
     if (!policy || policy->keep_ms == 0)
         return;
-    place_owners(node->place, partition, &owners);
+    owners = place_owners(node->place, partition);
     bytes /= owners.count > 0 ? owners.count : 1u;
     policy->unmarked += bytes;
     policy->unmarked_until = until > policy->unmarked_until ? until : policy->unmarked_until;

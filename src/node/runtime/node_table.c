@@ -75,18 +75,14 @@ static void table_sums(struct node *node, uint64_t sums[TABLE_RANGES])
 {
     memset(sums, 0, TABLE_RANGES * sizeof(*sums));
     swim_table_sums(node->swim, sums);
-    for (uint32_t i = 0; node->place && i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-
+    place_each (record, node->place)
         sums[table_range(id_prefix(&record->id))] += place_hash_of(node->place, record);
-    }
 }
 
 void node_table_send_sums(struct node *node, uint64_t peer, bool is_reply)
 {
     uint64_t sums[TABLE_RANGES];
-    uint8_t room[sizeof(sums)];
-    struct writer out = writer_over(room, sizeof(room));
+    struct writer out = writer_local(sizeof(sums));
     struct message message = table_head(node, is_reply);
 
     table_sums(node, sums);

@@ -33,12 +33,9 @@ void node_trail_begin(struct node *node, uint64_t id8)
 
 void node_trail_all(struct node *node)
 {
-    for (uint32_t i = 0; node->place && i < place_count(node->place); i++) {
-        const struct place_record *record = place_at(node->place, i);
-
+    place_each (record, node->place)
         if (place_is_in_base(record->state) && id_prefix(&record->id) != node->self)
             node_trail_begin(node, id_prefix(&record->id));
-    }
 }
 
 void node_trail_step(struct node *node, uint64_t since_us)
@@ -83,7 +80,7 @@ bool node_trail_is_behind(struct node *node, const struct node_task *task)
         return trail_replaces(&task->op) || trail_trusts_row(node, &task->op);
     if (!trail_replaces(&task->op))
         return false;
-    place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
+    owners = place_owners(node->place, place_partition(node->place, task->hash_prefix));
     for (uint8_t i = 0; i < owners.count; i++) {
         uint64_t id8 = owners.peers[i].id8;
 

@@ -50,9 +50,8 @@ static void list_ask_all(struct node *node, struct node_task *task,
         if (reachable[request->peer_count++])
             up[up_count++] = id8;
     }
-    place_owners(node->place,
-                 place_partition(node->place, place_prefix(node->place, node->self, class)),
-                 &owners);
+    owners = place_owners(
+        node->place, place_partition(node->place, place_prefix(node->place, node->self, class)));
     size = is_resizing && owners.target_count < owners.base_count ? owners.target_count
                                                                   : owners.base_count;
     if (!is_resizing && !owners.is_lost)

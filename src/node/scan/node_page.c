@@ -353,8 +353,7 @@ void node_list_loaded(struct node *node, struct node_read *read, const struct ev
     is_full |= status == STATUS_OK && node->now >= read->ends && read->count > 0;
     is_full |= read->rows.size >= PAGE_BYTES_MAX;
     if (status == STATUS_OK && last && !is_full) {
-        uint8_t room[STORE_KEY_SIZE_MAX + 1];
-        struct writer out = writer_over(room, sizeof(room));
+        struct writer out = writer_local(STORE_KEY_SIZE_MAX + 1);
 
         write_slice(&out, page_index_key(last));
         write_u8(&out, 0);

@@ -99,10 +99,9 @@ static bool scan_partition(struct node *node, struct node_task *task,
  * majority acknowledged. Forgotten owners still count in the majority. */
 static bool scan_is_degraded(struct node *node, uint32_t partition)
 {
-    struct place_owners owners;
     unsigned surviving = 0, replicas;
+    struct place_owners owners = place_owners(node->place, partition);
 
-    place_owners(node->place, partition, &owners);
     replicas = owners.base_count + owners.gone_count;
     for (uint8_t i = 0; i < owners.count; i++)
         if (owners.peers[i].is_base && node_available_reads(node, owners.peers[i].id8, partition))

@@ -205,8 +205,7 @@ static void spent_send_rows(struct node *node, const struct spent *rows, uint64_
                             uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
-        SCRATCH uint8_t buffer[ROWS_MAX * ROW_SIZE];
-        struct writer out = writer_over(buffer, sizeof(buffer));
+        SCRATCH_WRITER(out, ROWS_MAX * ROW_SIZE);
         struct message message = {.kind = MESSAGE_SPENT};
         uint64_t home = homes[i];
 
@@ -327,8 +326,7 @@ static void node_spent_tick(struct node *node)
 void node_spent_message(struct node *node, uint64_t peer, const struct message_spent *spent)
 {
     struct reader in = reader_over(spent->rows);
-    SCRATCH uint8_t room[ROWS_MAX * ROW_SIZE];
-    struct writer out = writer_over(room, sizeof(room));
+    SCRATCH_WRITER(out, ROWS_MAX * ROW_SIZE);
     struct message answer = {.kind = MESSAGE_SPENT,
                              .spent = {.is_reply = 1, .is_for_subtree = spent->is_for_subtree}};
 

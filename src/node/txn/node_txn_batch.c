@@ -159,7 +159,6 @@ struct slice node_script_request(struct node *node, const struct list *scripts,
 {
     buffer_auto request = {0}, steps = {0};
     bool is_good = true;
-    struct slice result;
 
     buffer_init(&request, 2 * VALUE_SIZE_MAX);
     buffer_init(&steps, 2 * VALUE_SIZE_MAX);

@@ -89,7 +89,7 @@ struct txn_owners node_txn_owners(struct node *node, struct slice ns, struct sli
 
     if (!node->place || !node_key_is_in_cell(node, prefix))
         return count;
-    place_owners(node->place, place_partition(node->place, prefix), &owners);
+    owners = place_owners(node->place, place_partition(node->place, prefix));
     count.quorum = owners.base_count > 0 ? (uint8_t)(owners.base_count / 2 + 1) : 0;
     for (uint8_t i = 0; i < owners.base_count; i++) {
         uint64_t id8 = owners.peers[i].id8;

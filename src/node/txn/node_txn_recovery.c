@@ -182,8 +182,7 @@ static void txn_start_recovery(struct node *node, const struct txn_stuck *stuck,
 {
     const struct edit_step step = {.kind = EDIT_GET}; /* the key's part is not known yet */
     bool is_record = txn_is_record(part.ns) && part.key.size == TXN_RECORD_NAME;
-    uint8_t steps[EDIT_STEP_SIZE];
-    struct writer out = writer_over(steps, sizeof(steps));
+    struct writer out = writer_local(EDIT_STEP_SIZE);
     enum status error;
     struct node_txn *txn;
 

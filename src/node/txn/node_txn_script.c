@@ -67,8 +67,7 @@ static void script_answer(struct node *node, struct node_task *task, struct work
 {
     struct reader in = reader_over(task->op.kv.body);
     struct edit_answer stop = {.kind = ANSWER_STOP};
-    uint8_t buffer[EDIT_ANSWER_SIZE];
-    struct writer out = writer_over(buffer, sizeof(buffer));
+    struct writer out = writer_local(EDIT_ANSWER_SIZE);
     buffer_auto answers = {0};
     struct txn_part part;
     enum status status;

@@ -405,7 +405,7 @@ struct slice node_copy_lock_steps(struct node *node, const struct node_txn *txn,
 {
     const struct working_copy *copy = node_txn_copy(node, txn, i);
     struct slice then = txn->keys[i].part.then;
-    struct slice key = node_copy_part(copy).key, result;
+    struct slice key = node_copy_part(copy).key;
     struct edit_step is_same = {.kind = EDIT_IF_REVISION, .number = -1}; /* matches no value */
     struct edit_step exists = {.kind = EDIT_IF_EXISTS, .flags = EDIT_NX};
     SCRATCH struct crdt_object object;

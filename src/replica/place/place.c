@@ -486,33 +486,33 @@ static void place_owners_lost(struct place_owners *owners)
     owners->is_lost = true;
 }
 
-void place_owners(struct place *place, uint32_t partition, struct place_owners *owners)
+struct place_owners place_owners(struct place *place, uint32_t partition)
 {
     unsigned class = prefix_partition_class(&place->cut, partition);
     struct place_table *base, *target;
+    struct place_owners owners = {0};
 
-    memset(owners, 0, sizeof *owners);
     if (!(place->classes >> class & 1))
-        return;
+        return owners;
     place_refresh(place);
     if (!place->is_fresh)
-        return; /* no memory for a table: no owner is known, the next call tries again */
+        return owners; /* no memory for a table: no owner is known, the next call tries again */
     base = place_table_for(place, place->base, partition);
     target = place_table_for(place, place->target, partition);
-    place_owners_add(place, base, partition, true, owners);
+    place_owners_add(place, base, partition, true, &owners);
     if (target == base)
-        place_owners_same(owners);
+        place_owners_same(&owners);
     else
-        place_owners_add(place, target, partition, false, owners);
-    if (owners->base_count == 0 && owners->gone_count > 0)
-        place_owners_lost(owners);
+        place_owners_add(place, target, partition, false, &owners);
+    if (owners.base_count == 0 && owners.gone_count > 0)
+        place_owners_lost(&owners);
+    return owners;
 }
 
 unsigned place_fallbacks(struct place *place, uint32_t partition, uint64_t fallbacks[FALLBACKS_MAX])
 {
-    struct place_owners owners;
+    struct place_owners owners = place_owners(place, partition);
 
-    place_owners(place, partition, &owners);
     if (owners.count == 0 || owners.base_count + owners.target_count < 2 * owners.count)
         return 0;
     return place_table_next(place_table_for(place, place->base, partition), partition, fallbacks);
@@ -535,10 +535,9 @@ bool place_prepare(struct place *place, uint32_t count)
     place_refresh(place);
     for (; place->is_fresh && place->prepared < end && count > 0; count--) {
         uint32_t p = place->prepared;
-        struct place_owners owners;
         uint8_t bit = (uint8_t)(1u << p % 8);
+        struct place_owners owners = place_owners(place, p); /* has the rows of both sets made */
 
-        place_owners(place, p, &owners); /* has the rows of both sets made */
         place->own[p / 8] &= (uint8_t)~bit;
         if (place_owners_find(&owners, place->config.self8) >= 0)
             place->own[p / 8] |= bit;
@@ -566,7 +565,7 @@ void place_owners_ever(struct place *place, uint32_t partition, struct place_own
 
     place->classes |= (uint8_t)(1u << class);
     place->is_fresh = place->is_fresh && place->base[class][0] && place->target[class][0];
-    place_owners(place, partition, owners);
+    *owners = place_owners(place, partition);
     place->classes = used;
 }
 

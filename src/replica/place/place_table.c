@@ -98,9 +98,7 @@ static struct hash16 place_table_name(const struct place_input *input)
     write_u8(&writer, input->replicas);
     write_u32(&writer, input->count);
     name = hash_sip128(input->seed, block, writer.size);
-    for (uint32_t i = 0; i < input->count; i++) {
-        const struct place_record *record = input->records[i];
-
+    pointer_each (const struct place_record, record, input->records, input->count) {
         writer = writer_over(block, sizeof block);
         write_bytes(&writer, name.bytes, sizeof name.bytes);
         write_bytes(&writer, record->id.bytes, NODE_ID_SIZE);

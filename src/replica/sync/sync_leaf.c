@@ -213,8 +213,7 @@ static void leaf_send(struct sync *sync, struct sync_serve *serve, struct sync_l
                                          .partition = leaf->partition,
                                          .question = leaf->question}};
     const struct sync_ballot *ballot = sync_ballot(sync, leaf->partition);
-    uint8_t room[SYNC_BALLOT_SIZE_MAX];
-    struct writer out = writer_over(room, sizeof(room));
+    struct writer out = writer_local(SYNC_BALLOT_SIZE_MAX);
 
     if (ballot->number > 0 || ballot->begun > 0) {
         sync_ballot_write(ballot, &out);

@@ -240,8 +240,7 @@ static void pull_send_sums(struct sync *sync, struct sync_round *round, struct s
     struct message get = pull_get(sync, round, pull);
     struct reader in = reader_over(slice_of(pull->page.data, pull->page.size));
     uint64_t sums[SYNC_SPLIT_MAX] = {0};
-    uint8_t room[SYNC_SPLIT_MAX * SYNC_HASH_SIZE];
-    struct writer out = writer_over(room, sizeof(room));
+    struct writer out = writer_local(SYNC_SPLIT_MAX * SYNC_HASH_SIZE);
 
     while (reader_left(&in) > 0) {
         uint64_t prefix = read_u64(&in);

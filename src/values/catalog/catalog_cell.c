@@ -107,8 +107,7 @@ static void peer_write(const struct catalog_peer *peer, struct writer *out)
 
 static uint64_t peer_hash(const struct catalog_peer *peer)
 {
-    uint8_t buffer[PEER_ROW_MAX];
-    struct writer out = writer_over(buffer, sizeof(buffer));
+    struct writer out = writer_local(PEER_ROW_MAX);
 
     peer_write(peer, &out);
     return hash_xxh64(0, out.data, out.size);
@@ -134,8 +133,7 @@ static void states_write(const struct catalog *catalog, const struct catalog_ins
 static void instance_write(const struct catalog *catalog, const struct catalog_instance *instance,
                            struct writer *out)
 {
-    SCRATCH uint8_t buffer[SERVICE_STATES_MAX];
-    struct writer states = writer_over(buffer, sizeof(buffer));
+    SCRATCH_WRITER(states, SERVICE_STATES_MAX);
 
     states_write(catalog, instance, &states);
     write_u8(out, ROW_INSTANCE);
@@ -156,8 +154,7 @@ static void instance_write(const struct catalog *catalog, const struct catalog_i
 static uint64_t entry_row_hash(const struct catalog *catalog, struct catalog_entry *entry)
 {
     if (entry->hashed_at != entry->shown.changed) {
-        SCRATCH uint8_t buffer[INSTANCE_ROW_MAX];
-        struct writer out = writer_over(buffer, sizeof(buffer));
+        SCRATCH_WRITER(out, INSTANCE_ROW_MAX);
 
         instance_write(catalog, &entry->shown, &out);
         entry->row_hash = hash_xxh64(0, out.data, out.size);

@@ -123,13 +123,11 @@ bool catalog_meet(struct catalog *catalog, const struct catalog_peer *peer)
     catalog->changed++;
     for (uint32_t i = 0; i < catalog->nodes.count; i++) /* their exported rows depend on peers */
         catalog->nodes.at[i]->hashed_at = 0;
-    for (uint32_t i = 0; i < catalog->live.count; i++) { /* others check those of the dead now */
-        struct catalog_entry *entry = catalog->live.at[i];
-
+    pointer_each (struct catalog_entry, entry, catalog->live.at,
+                  catalog->live.count) /* others check those of the dead now */
         if (entry->shown.home == peer->id8 || (!peer->is_remote && !entry->shown.is_remote &&
                                                !home_lives(catalog, entry->shown.home)))
             catalog_touch(catalog, entry);
-    }
     return true;
 }
 

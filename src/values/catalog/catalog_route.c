@@ -141,9 +141,8 @@ static void option_read(struct route *route, struct slice name, struct slice val
 
 void route_write(const struct route *route, struct writer *out)
 {
-    SCRATCH uint8_t room[ROUTE_FIELDS_MAX];
     uint8_t number[8];
-    struct writer meta = writer_over(room, sizeof(room));
+    SCRATCH_WRITER(meta, ROUTE_FIELDS_MAX);
     bool needs_upgrade = options_write(route, &meta);
 
     if (needs_upgrade)

@@ -38,9 +38,7 @@ void redis_cache_delete(void *context)
 
 bool redis_cache_find(const struct redis_cache *cache, struct slice sha, struct slice *source)
 {
-    for (uint32_t i = 0; i < cache->source_count; i++) {
-        const struct blob *text = cache->sources[i];
-
+    pointer_each (const struct blob, text, cache->sources, cache->source_count) {
         if (memcmp(text->data, sha.data, PROGRAM_SHA_SIZE) == 0) {
             *source = slice_of(text->data + PROGRAM_SHA_SIZE, text->size - PROGRAM_SHA_SIZE);
             return true;

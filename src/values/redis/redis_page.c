@@ -56,9 +56,8 @@ uint32_t redis_pages_count(struct redis_parts *parts)
 
     for (int is_first = 1; is_first >= 0; is_first--)
         for (uint32_t i = 0; i < parts->count; i++)
-            for (uint32_t k = 0; k < parts->seqs[i].box_count; k++) {
-                const struct redis_box *box = &parts->seqs[i].boxes[k];
-
+            array_each (const struct redis_box, box, parts->seqs[i].boxes,
+                        parts->seqs[i].box_count) {
                 if (!box->page)
                     continue;
                 if (is_first)

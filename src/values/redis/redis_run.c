@@ -104,8 +104,7 @@ static bool run_take_unit(const struct redis_run *run, struct reader *in, struct
 /* Sets `holds` to whether a watched row still has its revision. */
 static bool run_watch(struct redis_run *run, const struct program_record *watch, bool *holds)
 {
-    uint8_t step[EDIT_STEP_SIZE];
-    struct writer out = writer_over(step, sizeof step);
+    struct writer out = writer_local(EDIT_STEP_SIZE);
     struct edit_answer answer;
 
     edit_put(&out, &(struct edit_step){.kind = EDIT_IF_REVISION, .number = (int64_t)watch->number});

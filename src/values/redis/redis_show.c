@@ -16,8 +16,7 @@ bool redis_show(struct slice body, const struct redis_edit *edit, struct buffer 
     struct redis_value value = {.body = body};
     struct redis_call call = {.edit = edit, .value = &value, .is_resp3 = true, .reply = reply};
     struct slice args[5];
-    uint8_t text[64];
-    struct writer out = writer_over(text, sizeof text);
+    struct writer out = writer_local(64);
 
     if (body.size == 0 || body.data[0] >= REDIS_STRING || !SHOWS[body.data[0]].words[0] ||
         redis_has_chunks(body))

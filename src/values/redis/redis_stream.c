@@ -48,8 +48,7 @@ bool stream_open(struct redis_call *call, struct stream *stream)
 
 void stream_close(struct stream *stream)
 {
-    uint8_t room[META_SIZE];
-    struct writer out = writer_over(room, sizeof room);
+    struct writer out = writer_local(META_SIZE);
 
     stream_write_id(&out, stream->last);
     stream_write_id(&out, stream->deleted);
@@ -169,8 +168,7 @@ bool stream_group(struct stream *stream, struct slice name, struct stream_group 
 
 void stream_put_group(struct stream *stream, const struct stream_group *group)
 {
-    uint8_t room[GROUP_SIZE];
-    struct writer out = writer_over(room, sizeof room);
+    struct writer out = writer_local(GROUP_SIZE);
 
     write_u32(&out, group->number);
     stream_write_id(&out, group->last);
@@ -219,8 +217,7 @@ bool stream_consumer(struct stream *stream, const struct stream_group *group, st
 uint32_t stream_meet(struct stream *stream, const struct stream_group *group, struct slice name)
 {
     struct redis_seq *seq = &stream->parts.seqs[STREAM_GROUPS];
-    uint8_t room[CONSUMER_SIZE];
-    struct writer out = writer_over(room, sizeof room);
+    struct writer out = writer_local(CONSUMER_SIZE);
     struct stream_consumer consumer;
 
     if (!stream_consumer(stream, group, name, &consumer)) {

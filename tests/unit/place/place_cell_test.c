@@ -55,7 +55,7 @@ static void step(struct place *place, uint32_t author, uint64_t to, bool is_made
 static void owners_of(struct place *place, struct place_owners owners[PARTITIONS])
 {
     for (uint32_t p = 0; p < PARTITIONS; p++)
-        place_owners(place, p, &owners[p]);
+        owners[p] = place_owners(place, p);
 }
 
 /* Tells whether the owners of one set are those of another, in whatever order. */
@@ -161,9 +161,8 @@ TEST(test_each_half_has_moves_of_its_own)
     fixture_set_state(place, near, PLACE_LEAVING);
     assert_int_equal(place_current(place), fixture_id8(near));
     for (uint32_t p = 0; p < PARTITIONS; p++) {
-        struct place_owners owners;
+        struct place_owners owners = place_owners(place, p);
 
-        place_owners(place, p, &owners);
         for (unsigned i = 0; i < owners.count; i++)
             if (owners.peers[i].id8 == fixture_id8(p >> (BITS - 1) ? far : near))
                 assert_true(owners.peers[i].is_base && !owners.peers[i].is_target);

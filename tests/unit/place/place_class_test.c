@@ -32,7 +32,7 @@ TEST(test_classes_have_their_own_number_of_owners)
 
     assert_int_equal(place_class(place, 3), 0); /* the cluster's own */
     assert_int_equal(place_class(place, 5), 5);
-    place_owners(place, first, &owners);
+    owners = place_owners(place, first);
     assert_int_equal(owners.count, 0);
     assert_int_equal(place_partition_next(place, plain - 1), plain);
     place_classes(place, 1u << 5 | 1u << 1, 77);
@@ -40,7 +40,7 @@ TEST(test_classes_have_their_own_number_of_owners)
     assert_int_equal(place_partition_count(place), first + place_class_count(place, 5));
     assert_int_equal(place_partitions_used(place), plain + 2 * place_class_count(place, 1));
     for (uint32_t p = 0; p < place_partition_count(place); p = place_partition_next(place, p)) {
-        place_owners(place, p, &owners);
+        owners = place_owners(place, p);
         assert_int_equal(owners.base_count, p < plain ? 3 : p < first ? 1 : 5);
     }
     assert_int_equal(place_partition(place, place_prefix(place, UINT64_MAX, 5)),

@@ -109,8 +109,8 @@ static inline unsigned fixture_moved(struct place *a, struct place *b)
     for (uint32_t p = 0; p < place_partition_count(a); p++) {
         struct place_owners before, after;
 
-        place_owners(a, p, &before);
-        place_owners(b, p, &after);
+        before = place_owners(a, p);
+        after = place_owners(b, p);
         for (unsigned i = 0; i < after.base_count; i++)
             moved += !fixture_owns(&before, after.peers[i].id8);
     }

@@ -51,10 +51,9 @@ static void check_layout(const struct layout *layout, unsigned hosts, unsigned z
     struct place *place = layout_place(cache, layout);
 
     for (uint32_t p = 0; p < 2000; p++) {
-        struct place_owners owners;
         unsigned peers[SET_MAX];
+        struct place_owners owners = place_owners(place, p);
 
-        place_owners(place, p, &owners);
         assert_int_equal(owners.count, 3);
         for (unsigned i = 0; i < owners.count; i++)
             peers[i] = peer_of(layout, owners.peers[i].id8);
@@ -104,10 +103,9 @@ TEST(test_first_rank_ignores_labels)
     struct place *place = layout_place(cache, &layout);
 
     for (uint32_t p = 0; p < 2000; p++) {
-        struct place_owners owners;
         uint64_t first;
+        struct place_owners owners = place_owners(place, p);
 
-        place_owners(place, p, &owners);
         first = place_score(config.seed, owners.peers[0].id8, p, 256);
         for (uint32_t i = 0; i < layout.count; i++)
             assert_true(first <= place_score(config.seed, fixture_id8(i), p, 256));
@@ -132,10 +130,9 @@ TEST(test_ranks_follow_the_score)
         fixture_put(place, &record);
     }
     for (uint32_t p = 0; p < 4000; p++) {
-        struct place_owners owners;
         unsigned better[3] = {0};
+        struct place_owners owners = place_owners(place, p);
 
-        place_owners(place, p, &owners);
         for (uint32_t i = 0; i < 8; i++)
             for (unsigned rank = 0; rank < 3; rank++) {
                 uint64_t id8 = owners.peers[rank].id8;

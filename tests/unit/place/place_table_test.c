@@ -7,9 +7,8 @@ static uint64_t checksum(struct place *place)
     uint64_t sum = 0xcbf29ce484222325;
 
     for (uint32_t p = 0; p < place_partition_count(place); p++) {
-        struct place_owners owners;
+        struct place_owners owners = place_owners(place, p);
 
-        place_owners(place, p, &owners);
         for (unsigned i = 0; i < owners.count; i++)
             sum = (sum ^ owners.peers[i].id8) * 0x100000001b3;
     }
@@ -20,9 +19,8 @@ static uint64_t checksum(struct place *place)
 static void count_slots(struct place *place, unsigned count, unsigned *slots)
 {
     for (uint32_t p = 0; p < place_partition_count(place); p++) {
-        struct place_owners owners;
+        struct place_owners owners = place_owners(place, p);
 
-        place_owners(place, p, &owners);
         for (unsigned i = 0; i < count; i++)
             slots[i] += fixture_owns(&owners, fixture_id8(i));
     }

@@ -132,7 +132,7 @@ TEST(test_empty_list_has_no_owners)
 
     assert_int_equal(place_layout(place), 0);
     assert_int_equal(place_digest(place), 0);
-    place_owners(place, FIXTURE_PARTITIONS - 1, &owners);
+    owners = place_owners(place, FIXTURE_PARTITIONS - 1);
     assert_int_equal(owners.count, 0);
     assert_int_equal(owners.base_count, 0);
     assert_int_equal(owners.target_count, 0);
@@ -147,9 +147,8 @@ TEST(test_fewer_peers_give_fewer_owners)
 
     for (uint32_t count = 1; count <= 4; count++) {
         struct place *place = fixture_place(cache, count);
-        struct place_owners owners;
+        struct place_owners owners = place_owners(place, 0);
 
-        place_owners(place, 0, &owners);
         assert_int_equal(owners.count, count < 3 ? count : 3);
         for (unsigned i = 0; i < owners.count; i++)
             assert_true(owners.peers[i].is_base && owners.peers[i].is_target);
@@ -168,7 +167,7 @@ TEST(test_weight_zero_and_out_own_nothing)
     record.weight = 0;
     fixture_put(place, &record);
     fixture_set_state(place, 1, PLACE_OUT);
-    place_owners(place, 5, &owners);
+    owners = place_owners(place, 5);
     assert_int_equal(owners.count, 1);
     assert_int_equal(owners.peers[0].id8, fixture_id8(0));
     assert_int_equal(place_count(place), 3);
@@ -184,8 +183,8 @@ static void compare_sets(struct place *a, struct place *b, bool *base, bool *tar
         struct place_owners x, y;
         uint64_t sum[4] = {0};
 
-        place_owners(a, p, &x);
-        place_owners(b, p, &y);
+        x = place_owners(a, p);
+        y = place_owners(b, p);
         for (unsigned i = 0; i < x.count; i++) {
             sum[0] += x.peers[i].is_base ? x.peers[i].id8 : 0;
             sum[1] += x.peers[i].is_target ? x.peers[i].id8 : 0;
@@ -238,10 +237,9 @@ TEST(test_owners_are_a_union)
     fixture_set_state(place, 6, PLACE_OUT);
     fixture_set_state(place, 6, PLACE_JOINING); /* later, so it waits */
     for (uint32_t p = 0; p < FIXTURE_PARTITIONS; p++) {
-        struct place_owners owners;
         unsigned base = 0, target = 0;
+        struct place_owners owners = place_owners(place, p);
 
-        place_owners(place, p, &owners);
         for (unsigned i = 0; i < owners.count; i++) {
             base += owners.peers[i].is_base;
             target += owners.peers[i].is_target;
@@ -365,8 +363,8 @@ TEST(test_a_forgotten_peer_leaves_its_rank_empty)
     for (uint32_t p = 0; p < place_partition_count(place); p++) {
         struct place_owners was, is;
 
-        place_owners(before, p, &was);
-        place_owners(place, p, &is);
+        was = place_owners(before, p);
+        is = place_owners(place, p);
         assert_false(fixture_owns(&is, fixture_id8(2)));
         for (unsigned i = 0; i < 5; i++)
             assert_int_equal(place_owns(place, p, fixture_id8(i)),
@@ -496,9 +494,8 @@ TEST(test_preparing_changes_no_answer)
         while (place_prepare(place, 1000) && ++steps % 11 != 0)
             continue;
         for (uint32_t p = 0; p < FIXTURE_PARTITIONS; p++) {
-            struct place_owners owners;
+            struct place_owners owners = place_owners(place, p);
 
-            place_owners(place, p, &owners);
             assert_int_equal(place_owns(place, p, fixture_id8(1)),
                              place_owners_find(&owners, fixture_id8(1)) >= 0);
         }
@@ -522,8 +519,8 @@ TEST(test_fallbacks_are_the_next_ranks)
     for (uint32_t p = 0; p < 1000; p++) {
         struct place_owners was, is;
 
-        place_owners(place, p, &was);
-        place_owners(after, p, &is);
+        was = place_owners(place, p);
+        is = place_owners(after, p);
         assert_int_equal(place_fallbacks(place, p, next), 2);
         assert_true(next[0] != next[1]);
         assert_false(fixture_owns(&was, next[0]) || fixture_owns(&was, next[1]));

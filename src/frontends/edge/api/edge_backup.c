@@ -154,8 +154,7 @@ enum edge_verdict edge_backup_page(struct edge_call *call)
 
 static void edge_backup_cursor(struct edge_answer *answer, const struct result *result)
 {
-    uint8_t room[4 + 8 + NS_SIZE_MAX + 1 + ROW_NAME_SIZE_MAX];
-    struct writer cursor = writer_over(room, sizeof room);
+    struct writer cursor = writer_local(4 + 8 + NS_SIZE_MAX + 1 + ROW_NAME_SIZE_MAX);
 
     write_u32(&cursor, result->scan.partition);
     write_slice(&cursor, result->scan.next);

@@ -329,8 +329,7 @@ static bool batch_fields(struct edge_call *call, const struct edge_batch *batch,
     struct edge_head *head = &http_peer(call->edge)->head;
     struct slice type = edge_json_field(batch->op, "type"),
                  context = edge_json_field(batch->op, "context");
-    uint8_t name[IDEMPOTENCY_SIZE_MAX + 4];
-    struct writer out = writer_over(name, sizeof name);
+    struct writer out = writer_local(IDEMPOTENCY_SIZE_MAX + 4);
 
     if (!field_is_value(type) || type.size > EDGE_TYPE_SIZE_MAX || context.size > CONTEXT_SIZE_MAX)
         return edge_refuse(

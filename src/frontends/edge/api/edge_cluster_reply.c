@@ -170,9 +170,8 @@ void edge_members_reply(struct edge_answer *answer, const struct result *result)
     }
     members = json_array();
     totals = json_object();
-    for (uint32_t i = 0; i < result->view.member_count; i++) {
-        const struct result_member *member = &result->view.members[i];
-
+    array_each (const struct result_member, member, result->view.members,
+                result->view.member_count) {
         if ((unsigned)member->rank <= RANK_LEFT)
             counts[member->rank]++;
         if (edge_member_is_wanted(answer->slot, member))
@@ -199,14 +198,11 @@ void edge_rtt_reply(struct edge_answer *answer, const struct result *result)
 {
     json_t *peers = json_array();
 
-    for (uint32_t i = 0; i < result->view.member_count; i++) {
-        const struct result_member *member = &result->view.members[i];
-
+    array_each (const struct result_member, member, result->view.members, result->view.member_count)
         if (!member->is_self && member->rank <= RANK_SUSPECT)
             edge_json_add(peers, EDGE_JSON({"peer", edge_json_label(&member->name)},
                                            {"rtt_ms", edge_rtt_json(member->rtt_us)},
                                            {"deviation_ms", edge_rtt_json(member->rtt_var_us)}));
-    }
     edge_json_reply(
         answer, 200, result,
         EDGE_JSON({"peer", edge_json_label(&answer->edge->config.name)}, {"to", peers}));
@@ -231,9 +227,8 @@ static void edge_member_ambiguous(struct edge_answer *answer, const struct resul
     struct edge_out out;
 
     edge_out_begin(&out, &text, 0);
-    for (uint32_t i = 0; i < result->view.member_count; i++) {
-        const struct result_member *member = &result->view.members[i];
-
+    array_each (const struct result_member, member, result->view.members,
+                result->view.member_count) {
         if (!edge_member_fits(member, answer->slot->filter) ||
             edge_out_size(&out) + member->name.size + sizeof ", ~00000000 (dead)" > text.max)
             continue;
@@ -355,9 +350,8 @@ static const struct admin_refusal {
 
 static bool edge_is_refusal(struct edge_answer *answer, const struct result *result)
 {
-    for (size_t i = 0; i < sizeof edge_refusals / sizeof *edge_refusals; i++) {
-        const struct admin_refusal *row = &edge_refusals[i];
-
+    array_each (const struct admin_refusal, row, edge_refusals,
+                sizeof edge_refusals / sizeof *edge_refusals) {
         if (row->kind != result->kind || row->status != result->status)
             continue;
         edge_answer_problem(answer, result, row->problem, row->detail, row->hint);

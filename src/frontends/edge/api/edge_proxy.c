@@ -253,8 +253,7 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
     struct route route = {.path = slice_text("/")};
     struct buffer *echo = &call->slot->base.body;
     struct edge_proxy_lists lists = {0};
-    uint8_t room[SERVICE_RECORD_MAX];
-    struct writer out = writer_over(room, sizeof room);
+    struct writer out = writer_local(SERVICE_RECORD_MAX);
     const char *name, *wrong, *clash;
     const struct catalog_instance *other;
     char field[40], port[8], id[SERVICE_ID_MAX + 1];

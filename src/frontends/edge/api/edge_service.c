@@ -144,8 +144,7 @@ enum edge_verdict edge_service_put(struct edge_call *call)
 
     if (!service_parts(call))
         return VERDICT_FAULT;
-    for (uint32_t i = 0; catalog && i < catalog_count(catalog); i++) {
-        const struct catalog_instance *other = catalog_at(catalog, i);
+    catalog_each (other, catalog) {
         char name[SERVICE_NAME_MAX + 1];
 
         if (slice_equal(other->id, call->op->service.id) && service_is_here(call->edge, other) &&

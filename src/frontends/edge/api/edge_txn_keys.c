@@ -142,8 +142,7 @@ static bool keys_is_permanent(const json_t *item)
 static void keys_persist(struct writer *out)
 {
     const struct slice args[] = {slice_text("persist"), SLICE_NONE}; /* the part names the key */
-    uint8_t buffer[16];
-    struct writer command = writer_over(buffer, sizeof buffer);
+    struct writer command = writer_local(16);
 
     redis_call_put(&command, args, 2);
     edit_put(out, &(struct edit_step){

@@ -28,8 +28,7 @@ bool edge_cursor_read(struct edge_call *call, struct slice code, struct watch_cu
 
 void edge_put_cursor(struct edge_out *out, const struct watch_cursor *cursor)
 {
-    uint8_t bytes[CURSOR_SIZE];
-    struct writer in = writer_over(bytes, sizeof bytes);
+    struct writer in = writer_local(CURSOR_SIZE);
 
     write_u64(&in, cursor->stamp);
     write_u8(&in, cursor->missing);

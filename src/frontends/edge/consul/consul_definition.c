@@ -273,9 +273,8 @@ static void definition_add(const json_t *json, const struct service_check *check
 bool consul_definition(struct edge_call *call, const json_t *json, struct consul_definitions *all)
 {
     struct service_check check = {.kind = 0};
-    uint8_t fields[HEADER_MAX];
     uint8_t buffer[sizeof CHECK_FOLLOW_HEADER + sizeof CHECK_INSECURE_HEADER + HEADER_MAX];
-    struct writer lines = writer_over(fields, sizeof fields);
+    struct writer lines = writer_local(HEADER_MAX);
     struct writer headers = writer_over(buffer, sizeof buffer);
     char id[256], name[256], url[TARGET_MAX];
 

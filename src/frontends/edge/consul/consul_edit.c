@@ -196,8 +196,7 @@ static void draft_write_meta(struct consul_draft *draft, struct writer *out)
 static enum edge_verdict draft_write(struct edge_call *call, struct consul_draft *draft)
 {
     struct consul_edit *edit = edit_of(call->slot);
-    SCRATCH uint8_t buffer[SERVICE_RECORD_MAX];
-    struct writer meta = writer_over(buffer, sizeof buffer);
+    SCRATCH_WRITER(meta, SERVICE_RECORD_MAX);
     struct writer out = writer_over(edit->record, sizeof edit->record);
     unsigned kept =
         consul_keep_checks(&draft->checks, draft->service.checks, draft->extra, draft->removed);

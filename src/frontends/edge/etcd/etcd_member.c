@@ -67,8 +67,8 @@ void etcd_members_reply(struct edge_answer *answer, const struct result *result)
     for (uint32_t i = 0; i < result->view.member_count; i++)
         if (result->view.members[i].is_self)
             self = &result->view.members[i];
-    for (uint32_t i = 0; i < result->view.member_count; i++) {
-        const struct result_member *member = &result->view.members[i];
+    array_each (const struct result_member, member, result->view.members,
+                result->view.member_count) {
         json_t *url;
 
         if (member->rank != RANK_ALIVE && member != self)

@@ -315,8 +315,8 @@ static void info_errors(struct edge_out *out, const struct resp_stats *stats)
 static void info_commands(struct edge_out *out, struct edge *edge)
 {
     EDGE_PUT(out, "# Commandstats\r\n");
-    for (size_t i = 0; i < RESP_COMMANDS_MAX + RESP_SUBCOMMANDS_MAX; i++) {
-        const struct resp_command_stats *stats = &resp_peer(edge)->stats.commands[i];
+    array_each (const struct resp_command_stats, stats, resp_peer(edge)->stats.commands,
+                RESP_COMMANDS_MAX + RESP_SUBCOMMANDS_MAX) {
         unsigned long long calls = stats->received - stats->rejected;
         unsigned long long mean = calls > 0 ? stats->took_us * 100 / calls : 0;
         char line[256];

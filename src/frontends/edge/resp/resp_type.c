@@ -109,8 +109,7 @@ bool resp_text(struct resp_call *call, struct slice bytes, struct slice *copy)
 static bool resp_element(struct resp_call *call, enum value_type collection, struct slice name,
                          enum value_type child)
 {
-    uint8_t room[2 * KEY_SIZE_MAX + 4];
-    struct writer out = writer_over(room, sizeof room);
+    struct writer out = writer_local(2 * KEY_SIZE_MAX + 4);
 
     call->slot->base.text.size = 0; /* that of the step before */
     if (!resp_key(call, call->args[1]) || !resp_name(call, name))
@@ -196,8 +195,7 @@ static bool hash_needs_whole(struct resp_call *call, const struct result *result
  * changes that removes them. */
 static enum resp_verdict hash_whole(struct resp_call *call, bool is_removal, struct slice *path)
 {
-    uint8_t buffer[KEY_SIZE_MAX + 9];
-    struct writer out = writer_over(buffer, sizeof buffer);
+    struct writer out = writer_local(KEY_SIZE_MAX + 9);
 
     if (is_removal)
         write_u16(&out, (uint16_t)(call->part[0].size + 2));

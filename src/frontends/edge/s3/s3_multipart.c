@@ -1,6 +1,4 @@
 /* s3_multipart.c: creates, fills, lists, completes and aborts multipart uploads. */
-#include <stdlib.h>
-
 #include "s3_impl.h"
 
 #define UPLOADS_MAX 10000u /* open uploads of a bucket that can be listed; they are sorted here */

@@ -122,9 +122,8 @@ TEST(test_a_host_that_changed_counts_after_a_start)
     }
     assert_int_equal(rows, 2 * 60);
     for (uint32_t p = 0; p < node_partitions(net->peers[0].node); p++) {
-        struct place_owners owners;
+        struct place_owners owners = place_owners(net->peers[0].node->place, p);
 
-        place_owners(net->peers[0].node->place, p, &owners);
         assert_int_equal(owners.base_count, 2);
         assert_false(place_owners_find(&owners, net->peers[2].node->self) >= 0 &&
                      place_owners_find(&owners, net->peers[3].node->self) >= 0);

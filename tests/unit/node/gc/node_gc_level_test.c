@@ -130,10 +130,10 @@ TEST(test_D4_a_recovering_coordinator_bases_no_write_on_a_collected_value)
     for (unsigned is_rewritten = 0; is_rewritten < 2; is_rewritten++) {
         struct net *net = gc_formed(3);
         struct op op = net_op(OP_PUT, "k0", is_rewritten ? NULL : "new");
-        struct place_owners owners;
         unsigned stale = 0;
+        struct place_owners owners =
+            place_owners(net->peers[0].node->place, gc_partition(net, "k0"));
 
-        place_owners(net->peers[0].node->place, gc_partition(net, "k0"), &owners);
         while (gc_id(net, stale) != owners.peers[0].id8) /* the sequencer */
             stale++;
         hand_old(net, stale, 0);

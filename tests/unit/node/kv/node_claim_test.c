@@ -19,10 +19,10 @@ static struct op increment(unsigned write)
 /* Returns the peer that coordinates the writes once `rank` owners have failed. */
 static unsigned owner(struct net *net, unsigned rank)
 {
-    struct place_owners owners;
     unsigned peer = 0;
+    struct place_owners owners =
+        place_owners(net->peers[0].node->place, strong_do(net, 0, OP_LOOKUP, NULL)->partition);
 
-    place_owners(net->peers[0].node->place, strong_do(net, 0, OP_LOOKUP, NULL)->partition, &owners);
     while (net->peers[peer].node->self != owners.peers[rank].id8)
         peer++;
     return peer;

@@ -11,10 +11,9 @@ static struct net *five(unsigned order[PEERS])
     struct net *net = hint_formed(PEERS, OWNERS);
     struct node *node = net->peers[0].node;
     uint32_t partition = node_partition_of(node, slice_text("n"), slice_text("k"));
-    struct place_owners owners;
     uint64_t ids[PEERS] = {0};
+    struct place_owners owners = place_owners(node->place, partition);
 
-    place_owners(node->place, partition, &owners);
     assert_int_equal(owners.count, OWNERS);
     for (unsigned i = 0; i < OWNERS; i++)
         ids[i] = owners.peers[i].id8;

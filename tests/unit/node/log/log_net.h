@@ -21,7 +21,7 @@ NET_MAYBE struct log_net log_net(unsigned count)
 
     assert_int_equal(net_do(log.net, 0, &op)->status, STATUS_OK);
     net_run(log.net, 3000);
-    place_owners(node->place, node_partition_of(node, op.ns, slice_text("k")), &owners);
+    owners = place_owners(node->place, node_partition_of(node, op.ns, slice_text("k")));
     for (unsigned peer = 0; peer < count; peer++) {
         int rank = place_owners_find(&owners, log.net->peers[peer].node->self);
 

@@ -28,12 +28,10 @@ static struct space_settings shown(struct net *net, const char *ns)
 
 static struct place_owners owners_of(struct node *node, const char *ns, const char *key)
 {
-    struct place_owners owners;
-
-    place_owners(
+    struct place_owners owners = place_owners(
         node->place,
-        place_partition(node->place, node_key_prefix(node, slice_text(ns), slice_text(key))),
-        &owners);
+        place_partition(node->place, node_key_prefix(node, slice_text(ns), slice_text(key))));
+
     return owners;
 }
 

@@ -11,7 +11,7 @@ static uint64_t target_of(struct node *node, uint32_t partition, uint64_t *other
     bool is_ours = false;
 
     *other = 0;
-    place_owners(node->place, partition, &owners);
+    owners = place_owners(node->place, partition);
     for (uint8_t i = 0; i < owners.count; i++) {
         is_ours |= owners.peers[i].id8 == node->self;
         sum += owners.peers[i].is_target ? owners.peers[i].id8 : 0;

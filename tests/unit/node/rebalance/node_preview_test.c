@@ -28,9 +28,8 @@ static uint32_t moved(struct net *net, const struct place_owners before[8])
     uint32_t count = 0;
 
     for (uint32_t p = 0; p < 8; p++) {
-        struct place_owners after;
+        struct place_owners after = place_owners(net->peers[0].node->place, p);
 
-        place_owners(net->peers[0].node->place, p, &after);
         for (uint8_t i = 0; i < after.count; i++) {
             bool is_new = true;
 
@@ -59,7 +58,7 @@ TEST(test_a_weight_moves_what_was_foretold)
     }
     assert_true(sum > 0 && sum == result.preview.moved);
     for (uint32_t p = 0; p < 8; p++)
-        place_owners(net->peers[0].node->place, p, &before[p]);
+        before[p] = place_owners(net->peers[0].node->place, p);
     assert_int_equal(net_do(net, 0, &weigh)->status, STATUS_OK);
     net_run(net, 10000);
     assert_int_equal(moved(net, before), sum);

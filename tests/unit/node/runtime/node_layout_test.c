@@ -28,10 +28,9 @@ TEST(test_D16_who_is_there_has_to_say_so)
 {
     struct net *net = net_formed(3, 3);
     struct node *node = net->peers[0].node;
-    struct place_owners owners;
     uint16_t dead;
+    struct place_owners owners = place_owners(node->place, 0);
 
-    place_owners(node->place, 0, &owners);
     assert_int_equal(owners.count, 3);
     dead = (uint16_t)(1u << place_owners_find(&owners, net->peers[2].node->self));
     assert_true(node_handoff_is_enough(node, &owners, 7));

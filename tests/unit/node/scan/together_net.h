@@ -29,7 +29,7 @@ NET_MAYBE unsigned together_owner(struct net *net, unsigned rank)
     unsigned peer = 0;
 
     node_space_partitions(node, slice_text(LOCKS), &first, &count);
-    place_owners(node->place, first, &owners);
+    owners = place_owners(node->place, first);
     while (!net->peers[peer].node || net->peers[peer].node->self != owners.peers[rank].id8)
         peer++;
     return peer;
