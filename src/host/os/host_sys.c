@@ -1,5 +1,6 @@
 #include "host_sys.h"
 
+#include <errno.h>
 #include <stddef.h>
 #include <unistd.h>
 
