@@ -38,7 +38,7 @@ $(BUILD)/asan/fuzz/%_fuzz: $(BUILD)/fuzz/obj/tests/fuzz/%_fuzz.o $(BUILD)/asan/l
 	$(call link_fuzz,$(LIBS_core))
 
 # Some targets use private headers, the fixture of a unit test, or a part of the command line tool.
-$(BUILD)/fuzz/obj/tests/fuzz/%.o clang-tidy/tests/fuzz/%: COMMON += -Isrc/edge -Isrc/cli -Itests/unit/sql
+$(BUILD)/fuzz/obj/tests/fuzz/%.o clang-tidy/tests/fuzz/%: COMMON += -Isrc/frontends/edge -Isrc/cli -Itests/unit/sql
 $(BUILD)/fuzz/cron_fuzz: $(BUILD)/fuzz/libcli.a
 $(BUILD)/asan/fuzz/cron_fuzz: $(BUILD)/asan/libcli.a
 $(BUILD)/fuzz/cron_fuzz $(BUILD)/asan/fuzz/cron_fuzz: LIBS_core += $(LIBS_cli)

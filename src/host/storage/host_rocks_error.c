@@ -3,6 +3,8 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "types.h"
+
 /* A row matches when the text begins with `prefix` and contains `inside`. The first match counts.
  * An unknown text is an I/O error, so a change of wording cannot make a store count as damaged.
  * The tests in tests/unit/host/storage and tests/store provoke these texts in the installed
