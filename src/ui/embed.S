@@ -1,4 +1,4 @@
-/* embed.S: the files of this directory as bytes of the program, for . Each is
+/* embed.S: the files of this directory as bytes of the program, for edge_page.c. Each is
  * its path behind /ui, then itself, after the sizes of both; a size of 0 ends the row. */
     .section .rodata
     .macro entry path, name

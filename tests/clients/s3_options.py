@@ -10,7 +10,6 @@ from botocore.auth import S3SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from daemons import wait_until
-
 from files import LARGE, MIB, SECRET, fetch, main, refused
 
 PARTS = [LARGE, LARGE[1:], b"the end"]

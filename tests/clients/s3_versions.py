@@ -6,7 +6,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 from botocore.exceptions import ClientError
 from daemons import wait_until
-
 from files import LARGE, MIB, main, refused
 
 BIG = LARGE[:2 * MIB + 5]

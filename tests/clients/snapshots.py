@@ -85,7 +85,7 @@ class Peer:
 
 
 def count_idempotency_keys(rows):
-    """Counts those with an expiry time (src/values/crdt/crdt_object.c). An attempt that has not committed
+    """Counts those with an expiry time (crdt_object.c). An attempt that has not committed
     leaves a row without one."""
     count = 0
     for name in re.finditer(rb"once-[0-9a-f]{32}....", rows, re.DOTALL):

@@ -1,8 +1,8 @@
 """doors.py: rules of tidy.py for rooms that are divided into folders.
 
 A room is divided when rooms.txt has rows `room/folder: folders it may call`, the lowest first. The
-public header of a folder F is F/ROOM_F.h, unless its row names others in parentheses. Who calls whom
-is read from the objects, so that nothing is missed but what goes through a pointer.
+public header of a folder F is F/ROOM_F.h, unless its row names others in parentheses. Calls are
+read from the objects, so that only those through a pointer are missed.
 """
 import os
 import re
@@ -125,7 +125,7 @@ def private_state(files: dict[str, str]) -> Iterator[Violation]:
         with open(path, encoding="utf-8") as file:
             texts[path] = file.read()
     homes = {name: files[path] for path, text in texts.items()
-             for name in re.findall(r"^const struct node_subsystem node_(\w+)_subsystem", text, re.M)}
+             for name in re.findall(r"^const struct node_subsystem node_(\w+)_", text, re.M)}
     for path, text in texts.items():
         for number, line in enumerate(text.split("\n"), 1):
             for name in re.findall(r"->state\.(\w+)", line):

@@ -15,10 +15,9 @@ import threading
 import time
 import traceback
 
+import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
-
-import redis
 
 TEXT = b"x" * 150
 BATCH = 100

@@ -6,9 +6,8 @@ import sys
 import time
 
 import celery
-from kombu.exceptions import OperationalError
-
 import redis
+from kombu.exceptions import OperationalError
 
 AHEAD = 200  # jobs that wait, about; operations on a list of many megabytes are slower
 

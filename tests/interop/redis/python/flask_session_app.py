@@ -3,9 +3,8 @@
 import sys
 
 import flask
-from flask_session import Session
-
 import redis
+from flask_session import Session
 
 app = flask.Flask("shop")
 app.config.update(SESSION_TYPE="redis", SESSION_REDIS=redis.Redis(port=int(sys.argv[1])))

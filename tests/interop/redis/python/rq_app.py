@@ -3,9 +3,8 @@
 import operator
 import sys
 
-import rq
-
 import redis
+import rq
 
 queue = rq.Queue(connection=redis.Redis(port=int(sys.argv[1])))
 done = queue.enqueue(operator.add, 2, 3)

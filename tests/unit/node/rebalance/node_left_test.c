@@ -1,4 +1,4 @@
-/* node_gc_left_test.c: rows of a peer that owns none of them are old when every owner may have
+/* node_left_test.c: rows of a peer that owns none of them are old when every owner may have
  * dropped some since, and not before. */
 #include "gc_net.h"
 
