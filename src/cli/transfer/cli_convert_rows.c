@@ -55,7 +55,8 @@ static bool converted_select(struct cli_converted *job, const struct row *row,
 
 static int converted_restore(const struct cli *cli, struct cli_converted *job, struct buffer *rows)
 {
-    const struct op op = {.kind = OP_RESTORE, .restore = {buffer_slice(rows), job->replace}};
+    const struct op op = {.kind = OP_RESTORE,
+                          .restore = {.rows = buffer_slice(rows), .replace_id = job->replace}};
     struct cli_exchange exchange;
     const struct result_restore *counts = &exchange.result.restore;
     int code = cli_op_run(cli, &op, &exchange);
