@@ -371,5 +371,5 @@ void edge_redis_reply(struct edge_answer *answer, const struct result *result)
         }
         edge_json_add(results, redis_json(&reply, REDIS_DEPTH, &answer->slot->has_long_reals));
     }
-    edge_json_reply(answer, 200, result, body);
+    edge_json_reply(answer, 200, result, json_incref(body));
 }
