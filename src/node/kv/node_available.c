@@ -24,7 +24,8 @@ enum write_kind { WRITE_STRICT, WRITE_SLOPPY, WRITE_STRONG };
  * declares them dead, and so warns its load balancer early. */
 static bool available_is_up(struct node *node, uint64_t id8)
 {
-    return id8 == node->self || (node_rank(node, id8) == RANK_ALIVE && !node_is_blocked(node, id8));
+    return id8 == node->self ||
+           (node_rank(node, id8) == RANK_ALIVE && node_peer_is_reachable(node, id8));
 }
 
 static bool available_has_space(struct node *node, uint64_t id8)

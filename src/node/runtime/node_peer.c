@@ -113,9 +113,10 @@ bool node_peer_is_too_old(const struct node *node, uint64_t id8)
 
 void node_peer_refuse(struct node *node, uint64_t id8, struct label name)
 {
-    if (node->now >= node->state.net->too_old_until ||
-        !label_equal(&name, &node->state.net->too_old))
+    if (node->now >= node->state.net->too_old_until)
         node_trace(node, TRACE_TOO_OLD, id8, 0, 0);
+    else if (!label_equal(&name, &node->state.net->too_old))
+        return; /* two such peers would take turns, and fill the log */
     node->state.net->too_old = name;
     node->state.net->too_old_until = node->now + TOO_OLD_US;
 }

@@ -171,6 +171,8 @@ TEST(test_a_peer_before_the_previous_release_is_refused)
     struct node *node = net->peers[0].node;
     struct self_record *older =
         (struct self_record *)(uintptr_t)swim_find(node->swim, gc_id(net, 3))->record;
+    struct self_record *second =
+        (struct self_record *)(uintptr_t)swim_find(node->swim, gc_id(net, 2))->record;
 
     older->features = RELEASE_PREVIOUS;
     assert_true(node_peer_is_reachable(node, gc_id(net, 3)));
@@ -181,7 +183,13 @@ TEST(test_a_peer_before_the_previous_release_is_refused)
     assert_int_equal(net->traces[TRACE_TOO_OLD], 1);
     assert_true(label_equal(&net_do(net, 0, &(struct op){.kind = OP_CLUSTER})->cluster.too_old,
                             &older->name));
-    older->features = RELEASE_PREVIOUS;
+    second->features = 63;
+    for (unsigned i = 0; i < 6; i++)
+        node_peer_refuse(node, gc_id(net, 2 + i % 2), i % 2 ? older->name : second->name);
+    assert_int_equal(net->traces[TRACE_TOO_OLD], 1);
+    assert_true(net_do(net, 0, &(struct op){.kind = OP_CLUSTER})->cluster.partitions_unavailable >
+                0);
+    older->features = second->features = RELEASE_PREVIOUS;
     assert_int_equal(net_do(net, 0, &(struct op){.kind = OP_CLUSTER})->cluster.too_old.size, 0);
     net_delete(net);
 }
