@@ -178,7 +178,11 @@ int cli_problem(const struct cli *cli, const struct cli_reply *reply)
         (void)cli_put_body(reply);
     if (reply->status == 400 && consistency && strcmp(consistency, "strong") == 0)
         hint = "strong is a namespace setting: `gossamer namespaces set NS conflict=strong`";
-    if (detail && strcmp(detail, "there is no such route") == 0 &&
+    if (hint && strstr(hint, "--consistency") && !(cli->command->options & OPTION(CONSISTENCY)))
+        hint = "run `gossamer status`";
+    if (detail &&
+        (strcmp(detail, "there is no such route") == 0 ||
+         strstr(detail, "unknown query parameter")) &&
         strcmp(cli->command->words, "curl") != 0)
         hint = "the peer may be too old for this command: upgrade it, or use --addr with the API "
                "port of a newer peer";

@@ -111,4 +111,8 @@ TEST(test_a_peer_without_sql)
     QUERY(&result, "404 Not Found",
           "{\"title\":\"Not found\",\"detail\":\"there is no such route\"}", "export", "app");
     assert_has(result.err, "too old for this command");
+    QUERY(&result, "400 Bad Request",
+          "{\"title\":\"Unknown parameter\",\"detail\":\"unknown query parameter at\"}", "export",
+          "app");
+    assert_has(result.err, "too old for this command");
 }
