@@ -69,6 +69,9 @@ static void quota_add(struct node *node, struct slice ns, const struct space_set
         quotas->is_due = true;
     }
     quota->limit = settings->quota;
+    if (quota->is_moving != settings->is_moving)
+        node_quota_sum_discard(quota); /* a move changes the part of each peer */
+    quota->is_moving = settings->is_moving;
 }
 
 static struct slice quota_name(const struct space_record *record)
@@ -132,16 +135,15 @@ static void node_quota_tick(struct node *node)
 
     ensure(quotas && quotas->count > 0);
     node_wake(node, SUBSYSTEM_QUOTAS, node->now + INSTANT_S(1));
-    for (uint32_t i = 0; i < quotas->count; i++) {
-        struct evictor *evictor = quotas->items[i].evictor;
-        bool is_active = evictor && !node_history_is_set(node, node_evict_ns(evictor)) &&
-                         !node_space_is_moving(node, node_evict_ns(evictor));
+    /* Also while this peer counts its rows, because the others evict meanwhile. */
+    array_each (const struct node_quota, quota, quotas->items, quotas->count) {
+        struct evictor *evictor = quota->evictor;
 
-        /* Also while this peer counts its rows, because the others evict meanwhile. */
-        if (!evictor || evictor->is_active == is_active)
+        if (!evictor)
             continue;
-        evictor->is_active = is_active;
-        node_quota_sum_discard(&quotas->items[i]); /* a move changes the part of each peer */
+        evictor->has_sum &= evictor->is_active;
+        evictor->is_active =
+            !node_history_is_set(node, node_evict_ns(evictor)) && !quota->is_moving;
     }
     if (!node_is_counted(node) || node_move_prepares(node, SUBSYSTEM_QUOTAS))
         return;

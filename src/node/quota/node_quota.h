@@ -37,6 +37,7 @@ struct node_quota {
     uint64_t found;  /* so far, in the partition that is being counted */
     bool is_counted; /* else `bytes` and `part` say nothing yet */
     bool is_summed;  /* this peer adds up, and has all parts */
+    bool is_moving;  /* its rows are being copied, so no sums are made */
     bool has_total;  /* else `used` holds only this peer's recent writes */
 
     struct evictor *evictor; /* owned; NULL: the namespace does not evict */

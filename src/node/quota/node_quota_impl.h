@@ -24,7 +24,7 @@ void node_quota_count(struct node *node);
 void node_quota_change(struct node_quotas *quotas, struct node_quota *quota, uint32_t partition,
                        uint64_t change);
 void node_quota_sum(struct node *node);
-/* Stops eviction until a sum has been made from new reports. */
+/* Forgets the reports, and stops eviction until the next sum. */
 void node_quota_sum_discard(struct node_quota *quota);
 /* Returns whether this peer reports the size of a partition. That peer also evicts its keys. */
 bool node_quota_is_ours(const struct node_quotas *quotas, uint32_t partition);

@@ -132,7 +132,7 @@ uint64_t node_quota_home(struct node *node, uint64_t name)
 /* Returns whether this peer's part is valid. After a loss, it must first know what it lacks. */
 static bool sum_is_known(const struct node *node, const struct node_quota *quota)
 {
-    return quota->is_counted && (!node->is_recovering || node->is_lacking);
+    return quota->is_counted && !quota->is_moving && (!node->is_recovering || node->is_lacking);
 }
 
 /* What we speak for. Sizes that were counted amiss must not make an empty namespace a full one. */
@@ -152,9 +152,9 @@ static uint64_t sum_basis(const struct node *node, const struct node_quota *quot
 
 void node_quota_sum_discard(struct node_quota *quota)
 {
-    if (!quota->evictor)
-        return;
-    quota->is_summed = quota->evictor->has_sum = false;
+    if (quota->evictor)
+        quota->evictor->has_sum = false;
+    quota->is_summed = false;
     free(quota->told);
     quota->told = NULL;
 }
@@ -211,7 +211,8 @@ void node_quota_sum(struct node *node)
         sum_divide(node, basis);
     if (node->is_cut || node->woke >= quotas->sum_at) /* the settings may have changed */
         for (uint32_t i = 0; i < quotas->count; i++)
-            node_quota_sum_discard(&quotas->items[i]);
+            if (quotas->items[i].evictor)
+                node_quota_sum_discard(&quotas->items[i]);
     if (node->now < quotas->sum_at)
         return;
     quotas->sum_at = node->now + SUM_US;

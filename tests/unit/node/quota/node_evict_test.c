@@ -279,7 +279,10 @@ TEST(test_a_move_evicts_nothing)
         net_kill(net, 1 + i / 2 % 2); /* the move waits for it */
         net_run(net, 4000 + 170 * i);
         net_boot(net, 1 + i / 2 % 2);
-        net_run(net, 10000);
+        for (unsigned step = 0; step < 100; step++) {
+            net_run(net, 100);
+            assert_in_range(node_quota_used(net->peers[0].node, op.ns), 0, QUOTA);
+        }
         assert_int_equal(net->peers[0].node->state.quotas->items[0].evictor->index.count, left);
         assert_int_equal(cache_count(net, "k", 0, left), left);
     }
