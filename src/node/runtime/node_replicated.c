@@ -1,10 +1,13 @@
 /* node_replicated.c: see node_replicated.h. */
 #include "node_core_impl.h"
 
+#define REMOVED_MAX (16u << 20)
+
 struct node_replicated {
-    uint32_t writes[SUBSYSTEM_COUNT]; /* in flight */
-    bool is_unsaved[SUBSYSTEM_COUNT]; /* the whole list must be written */
-    bool is_loading;                  /* an entry from the disk is being merged */
+    uint32_t writes[SUBSYSTEM_COUNT];       /* in flight */
+    bool is_unsaved[SUBSYSTEM_COUNT];       /* the whole list must be written */
+    struct buffer removed[SUBSYSTEM_COUNT]; /* n x (size u16 | key) that the disk may still have */
+    bool is_loading;                        /* an entry from the disk is being merged */
 };
 
 static const struct replicated_list *list_of(const struct node *node, enum subsystem list)
@@ -73,6 +76,8 @@ static void list_stored(struct node *node, const struct node_write *write, enum 
 {
     node->state.replicated->writes[write->list]--;
     node->state.replicated->is_unsaved[write->list] |= status != STATUS_OK;
+    if (node_replicated_is_saved(node, write->list))
+        buffer_close(&node->state.replicated->removed[write->list]);
 }
 
 static bool list_write(struct node *node, enum subsystem list, const struct store_row *rows,
@@ -109,10 +114,15 @@ bool node_replicated_changed(struct node *node, enum subsystem list, const void 
 void node_replicated_remove(struct node *node, enum subsystem list, const void *entry)
 {
     struct store_row *row = effects_alloc(node->fx, sizeof(*row));
+    struct buffer *removed = &node->state.replicated->removed[list];
+    struct writer key = writer_local(2 + REPLICATED_NAME_MAX);
 
     list_row(node, list_of(node, list), entry, row);
     row->is_delete = true;
     row->value = SLICE_NONE;
+    write_sized16(&key, row->key);
+    removed->max = REMOVED_MAX;
+    (void)buffer_append(removed, key.data, key.size);
     (void)list_write(node, list, row, 1, 0);
 }
 
@@ -127,20 +137,37 @@ void node_replicated_unsave(struct node *node)
         node->state.replicated->is_unsaved[id] = list->prefix && !list->is_batched;
 }
 
+/* Deletions come first, because an entry may have been added again. */
 static void replicated_save(struct node *node)
 {
     each_list (id, list) {
-        uint32_t count;
+        struct slice removed = buffer_slice(&node->state.replicated->removed[id]);
         struct store_row *rows;
+        uint32_t count = 0;
 
         if (!node->state.replicated->is_unsaved[id] || node->is_out_of_reserve)
             continue;
-        count = node_replicated_rows(node, id, NULL);
-        rows = effects_alloc(node->fx, (count + 1) * sizeof(*rows));
+        for (struct reader in = reader_over(removed); reader_left(&in) > 0; count++)
+            (void)read_slice(&in, read_u16(&in));
+        rows = effects_alloc(node->fx,
+                             (count + node_replicated_rows(node, id, NULL) + 1) * sizeof(*rows));
+        count = 0;
+        for (struct reader in = reader_over(effects_copy(node->fx, removed)); reader_left(&in) > 0;)
+            rows[count++] = (struct store_row){.family = STORE_SYS,
+                                               .is_delete = true,
+                                               .may_use_reserve = true,
+                                               .key = read_slice(&in, read_u16(&in))};
+        count += node_replicated_rows(node, id, rows + count);
         node->state.replicated->is_unsaved[id] = false;
         if (count > 0)
-            (void)list_write(node, id, rows, node_replicated_rows(node, id, rows), 0);
+            (void)list_write(node, id, rows, count, 0);
     }
+}
+
+static void replicated_close(struct node *node)
+{
+    each_list (id, list)
+        buffer_close(&node->state.replicated->removed[id]);
 }
 
 void node_replicated_load(struct node *node, struct slice key, struct slice body)
@@ -240,5 +267,6 @@ static void replicated_linked(struct node *node, struct node_link *link)
 
 const struct node_subsystem node_replicated_subsystem = {.state_size =
                                                              sizeof(struct node_replicated),
+                                                         .close = replicated_close,
                                                          .save = replicated_save,
                                                          .linked = replicated_linked};

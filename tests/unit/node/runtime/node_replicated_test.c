@@ -127,3 +127,28 @@ TEST(test_a_change_that_could_not_be_written_is_written_later)
     assert_int_equal(sets[0].count, 1);
     net_delete(net);
 }
+
+TEST(test_a_removal_that_could_not_be_written_is_written_later)
+{
+    struct net *net = net_formed(1, 1);
+    struct node *node = net->peers[0].node;
+
+    add_row(net, 0);
+    add(net, 0, "a");
+    add(net, 0, "b");
+    net_run(net, 100);
+    node->is_read_only = true;
+    node->fx = &net->fx;
+    node_replicated_remove(node, LIST, "a");
+    node_replicated_remove(node, LIST, "b");
+    sets[0].count = 0;
+    add(net, 0, "b");
+    node->is_read_only = false;
+    net_run(net, 3000);
+    net_kill(net, 0);
+    restart(net, 0);
+    net_run(net, 100);
+    assert_int_equal(sets[0].count, 1);
+    assert_int_equal(sets[0].items[0], 'b');
+    net_delete(net);
+}
