@@ -112,9 +112,8 @@ void node_pipeline_begin(struct node *node, struct node_task *task)
                                                   .expired = pipeline_expired};
     uint32_t first = node->fx->count;
     uint32_t pending = store_pending_count(node->pending);
-    buffer_auto answers = {0};
+    buffer_auto answers = {.max = PIPELINE_BYTES_MAX};
 
-    buffer_init(&answers, PIPELINE_BYTES_MAX);
     if (node_takes_batches(node, task->op.ns))
         pipeline_run_all(node, task, &answers);
     node_task_answer(task, buffer_slice(&answers), 1);

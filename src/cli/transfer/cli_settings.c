@@ -292,12 +292,11 @@ static bool settings_stay(const struct cli *cli, const json_t *list, const json_
 
 int cli_settings_set(const struct cli *cli, const json_t *wanted, const char *ns, bool is_replacing)
 {
-    json_auto_t *list = NULL;
     json_t *space;
     size_t at;
     int code;
+    json_auto_t *list = cli_settings_list(cli, &code);
 
-    list = cli_settings_list(cli, &code);
     json_array_foreach (wanted, at, space) {
         if (code == CLI_DONE && settings_are_of(space, ns) && settings_are_of(space, SPACE_DEFAULT))
             settings_note_default(cli, space);

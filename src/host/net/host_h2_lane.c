@@ -364,15 +364,13 @@ static struct h2_lane *lane_take(struct h2_conn *conn)
 {
     const struct host_h2_home *home = &conn->h2->home;
     struct h2_lane *made;
-    struct list *link;
     int other;
 
-    while ((link = list_pop_front(&conn->idle))) {
-        struct h2_lane *lane = list_entry(link, struct h2_lane, in_lanes);
+    list_drain (struct h2_lane, lane, &conn->idle, in_lanes) {
         char byte;
 
         if (recv(lane->io.fd, &byte, 1, MSG_PEEK) < 0 && errno == EAGAIN) {
-            list_push_front(&conn->idle, link);
+            list_push_front(&conn->idle, &lane->in_lanes);
             return lane;
         }
         h2_lane_free(lane);

@@ -21,7 +21,7 @@ struct host_proxy_name {
 static void name_found(void *context, const struct address *addresses, uint32_t count)
 {
     struct host_proxy_name *name = context;
-    struct list servers, *link;
+    struct list servers;
 
     name->lookup = NULL;
     name->address = count > 0 ? addresses[0] : (struct address){0};
@@ -30,9 +30,8 @@ static void name_found(void *context, const struct address *addresses, uint32_t 
             name->address = addresses[i];
     name->until = count == 0 ? 0 : instant_add(name->proxy->host->now, KNOWN_US);
     list_take_all(&servers, &name->servers); /* a connection that fails may look it up again */
-    while ((link = list_pop_front(&servers)))
-        host_proxy_server_named(list_entry(link, struct host_proxy_server, in_idle),
-                                &name->address);
+    list_drain (struct host_proxy_server, server, &servers, in_idle)
+        host_proxy_server_named(server, &name->address);
 }
 
 static void name_free(struct host_proxy_name *name)

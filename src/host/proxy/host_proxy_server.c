@@ -340,7 +340,6 @@ void host_proxy_server_lost(struct host_proxy_server *server, const char *why)
     bool is_stale = server->is_used && !server->is_lost;
     struct proxy_try made = server_try(server);
     SCRATCH struct proxy_head head;
-    struct list *link;
     char text[512];
 
     if (server->backend.is_handshaking) { /* only the timeout ends a handshake from outside */
@@ -348,8 +347,9 @@ void host_proxy_server_lost(struct host_proxy_server *server, const char *why)
         why = "did not complete the TLS handshake in time";
     }
     host_proxy_server_free(server, is_stale ? PROXY_LEFT : PROXY_FAILED);
-    while ((link = list_pop_front(&target->idle))) /* what closed this one has closed them, too */
-        host_proxy_server_free(list_entry(link, struct host_proxy_server, in_idle), PROXY_LEFT);
+    /* Whatever closed this connection has closed the idle ones too. */
+    list_drain (struct host_proxy_server, other, &target->idle, in_idle)
+        host_proxy_server_free(other, PROXY_LEFT);
     ask_remember(client, is_stale ? NULL : target, why);
     if (proxy_may_retry(&made, &client->proxy->budget) && host_proxy_client_head(client, &head)) {
         ask_again(client, &head);

@@ -343,18 +343,14 @@ void node_strong_unpark(struct node_task *round)
 static struct node_task *apply_next(struct node *node, struct node_task *round,
                                     const struct crdt_order *order)
 {
-    struct list *link;
-
     if (order->lock.stamp == 0)
         node_strong_unblock(round);
-    while ((link = list_pop_front(&round->round.waiting))) {
-        struct node_task *task = list_entry(link, struct node_task, in_load);
-
+    list_drain (struct node_task, task, &round->round.waiting, in_load) {
         if (node_participant_blocks(node, task, &node->object_b, order))
             node_strong_note_waiter(node, round);
         else if (!node_strong_file_blocks(node, task, &node->object_b))
             return task;
-        list_push_back(&round->round.blocked, link);
+        list_push_back(&round->round.blocked, &task->in_load);
     }
     return NULL;
 }

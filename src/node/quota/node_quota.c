@@ -81,13 +81,9 @@ static struct slice quota_name(const struct space_record *record)
 
 void node_quota_follow(struct node *node)
 {
-    uint32_t count = node->spaces ? place_spaces_count(node->spaces) : 0;
-
     for (uint32_t i = 0; node->state.quotas && i < node->state.quotas->count; i++)
         node->state.quotas->items[i].limit = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        const struct space_record *record = place_spaces_at(node->spaces, i);
-
+    place_spaces_each (record, node->spaces) {
         if (record->settings.quota == 0 ||
             (node->state.quotas && node->state.quotas->count == NAMESPACES_MAX &&
              !node_quota_of(node, quota_name(record))))

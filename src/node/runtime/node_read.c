@@ -6,7 +6,6 @@ static void row_loaded(struct node *node, struct node_read *read, const struct e
 {
     struct slice row_key = blob_slice(read->row_key), object = SLICE_NONE;
     enum status status = event->loaded.status;
-    struct list *link;
 
     ensure(read->row_key);
     if (read->is_stale) { /* a write of this row was committed while it was being read */
@@ -25,9 +24,8 @@ static void row_loaded(struct node *node, struct node_read *read, const struct e
         status = STATUS_MISSING;
     }
     map_remove(&node->state.io->read_by_key, row_key);
-    while ((link = list_pop_front(&read->tasks)))
-        node_task_loaded(node, list_entry(link, struct node_task, in_load), row_key, status,
-                         object);
+    list_drain (struct node_task, task, &read->tasks, in_load)
+        node_task_loaded(node, task, row_key, status, object);
     node_read_end(node, read);
 }
 

@@ -64,19 +64,17 @@ void node_txn_dequeue(struct node *node, struct node_txn *txn)
 {
     bool has_committed = txn->phase == PHASE_APPLY && txn->status == STATUS_OK;
     instant finish = node->now + (node->now - txn->admitted);
-    struct list waiters, late, *link;
+    struct list waiters, late;
 
     list_init(&late);
     list_take_all(&waiters, &txn->queue);
     node_txn_free(node, txn);
-    while ((link = list_pop_front(&waiters))) {
-        struct node_txn *next = list_entry(link, struct node_txn, in_queue);
-
+    list_drain (struct node_txn, next, &waiters, in_queue) {
         if (has_committed)
             node_txn_renew(node, next->client);
         /* It would probably time out while holding the locks, so the others go first. */
         if (has_committed && next->client->deadline < finish)
-            list_push_back(&late, link);
+            list_push_back(&late, &next->in_queue);
         else if (!queue_join(node, next, next->awaited_key))
             queue_admit(node, next);
     }

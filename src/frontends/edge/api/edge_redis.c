@@ -124,11 +124,10 @@ json_t *edge_redis_value(struct slice body, bool *is_long)
 {
     struct redis_rooms *rooms = NULL;
     struct redis_edit edit = {.alloc = redis_room_new, .context = &rooms};
-    buffer_auto reply = {0};
+    buffer_auto reply = {.max = EDGE_REPLY_MAX};
     struct reader in;
     json_t *json = NULL;
 
-    buffer_init(&reply, EDGE_REPLY_MAX);
     if (body.size <= VALUE_INLINED_MAX && redis_show(body, &edit, &reply)) {
         in = reader_over(slice_of(reply.data, reply.size));
         json = redis_json(&in, REDIS_DEPTH, is_long);
@@ -228,10 +227,9 @@ static bool redis_expect(struct edge_call *call, const json_t *item, struct buff
 {
     struct edit_step step = {.kind = EDIT_IF_REPLY,
                              .flags = json_is_true(item) ? EDIT_NX : EDIT_BY_VALUE};
-    buffer_auto reply = {0};
+    buffer_auto reply = {.max = VALUE_SIZE_MAX};
     bool is_good;
 
-    buffer_init(&reply, VALUE_SIZE_MAX);
     is_good = redis_expected(call, item, &reply);
     step.text = slice_of(reply.data, reply.size);
     is_good = is_good && edit_append(steps, &step);
