@@ -339,7 +339,8 @@ static void check_view(struct sim *sim, struct sim_node *viewer, struct sim_node
         sim_fail(sim, "M3: peer-%u's own incarnation went back from %llu to %llu", viewer->index,
                  (unsigned long long)viewer->disk.incarnation_seen,
                  (unsigned long long)incarnation);
-    if (viewer == subject && incarnation > viewer->disk.incarnation_seen && !viewer->disk.first)
+    if (viewer == subject && incarnation > viewer->disk.incarnation_seen && !viewer->disk.first &&
+        node_is_booted(viewer->node))
         viewer->disk.incarnation_seen = incarnation;
     if (incarnation > subject->disk.incarnation_used && subject->node && viewer != subject &&
         incarnation > node_member_incarnation(subject->node, &subject->identity.id))

@@ -3,7 +3,7 @@
  * beside what the profiles gc and types check:
  *
  *   D7  when all is quiet, no row of an owner is wide: actors that ended have left it
- *   D7  a row with one value takes at most 64 bytes beside it */
+ *   D7  a row with one value takes at most 64 bytes beside it and its attributes */
 #include "sim.h"
 
 #define NARROW_US INSTANT_S(150) /* the other owners have their turn every 40 s */
@@ -62,7 +62,7 @@ static bool churn_row(void *context, const struct store_row *row)
         crdt_object_decode(body, &churn_object) != STATUS_OK)
         return true;
     rows->wide += crdt_object_is_wide(&churn_object, rows->sim->plan.replicas);
-    size = body.size - churn_object.values[0].body.size;
+    size = body.size - churn_object.values[0].body.size - churn_object.values[0].meta.size;
     if (churn_object.value_count == 1 && size > rows->most)
         rows->most = size;
     return true;

@@ -245,6 +245,8 @@ void sim_rows_final(struct sim *sim)
 
     if (!rows)
         return;
+    if (sim_fault_heal_clocks(sim)) /* a backup is refused while the time is disputed */
+        sim_run(sim, sim->now + INSTANT_S(10));
     rows->is_final = true;
     rows->is_busy = false;
     for (rows->partition = 0; rows->partition < 1u << sim->plan.partition_bits; rows->partition++) {
