@@ -53,7 +53,7 @@ LLHTTP := /usr/share/llhttp
 LIBRARIES := libsodium=libsodium-dev msgpack-c|msgpack=libmsgpack-c-dev|libmsgpack-dev ev.h=libev-dev \
 	libllhttp|$(LLHTTP)/llhttp.c=libllhttp-dev|node-llhttp libnghttp2=libnghttp2-dev openssl=libssl-dev \
 	libcurl=libcurl4-openssl-dev jansson=libjansson-dev libfyaml=libfyaml-dev expat=libexpat1-dev \
-	libmd=libmd-dev libxxhash=libxxhash-dev libzstd=libzstd-dev zlib=zlib1g-dev uthash.h=uthash-dev \
+	libcrypto=libssl-dev libxxhash=libxxhash-dev libzstd=libzstd-dev zlib=zlib1g-dev uthash.h=uthash-dev \
 	hiredis=libhiredis-dev smartcols=libsmartcols-dev libedit=libedit-dev \
 	lua5.1=liblua5.1-0-dev liblua5.1.a=liblua5.1-0-dev sqlite3=libsqlite3-dev libsqlite3.a=libsqlite3-dev \
 	rocksdb=librocksdb-dev librocksdb.a=librocksdb-dev
@@ -132,7 +132,7 @@ SQLITE_WRAPPED := sqlite3AtoF sqlite3MemCompare sqlite3VdbeFindCompare sqlite3Ft
 	sqlite3_str_appendf
 LIBS_sqlite := $(foreach f,$(SQLITE_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f)) -l:libsqlite3.a
 LIBS_core := $(LIBS_sqlite) $(LIBS_lua) -lm \
-	$(call libs,libsodium libmd expat libxxhash msgpack-c msgpack jansson libllhttp libzstd zlib)
+	$(call libs,libsodium libcrypto expat libxxhash msgpack-c msgpack jansson libllhttp libzstd zlib)
 LIBS_host := -lev $(call libs,libnghttp2 rocksdb libfyaml openssl) $(LIBS_core) -lpthread
 # RocksDB is a part of the daemon (docs/internals/storage.md#why-rocksdb); with sanitizers, and in tests, it is a shared one.
 # Its checksum is replaced by host_rocks_crc.c.
@@ -142,7 +142,7 @@ ROCKSDB_release := -Wl,--wrap=$(ROCKSDB_CRC),-u,__wrap_$(ROCKSDB_CRC) \
 ROCKSDB_lto := $(ROCKSDB_release)
 ROCKSDB_trial := $(ROCKSDB_release)
 LIBS_cli := $(LIBS_lua) -lm \
-	$(call libs,libcurl expat hiredis smartcols libedit jansson libfyaml libzstd zlib libsodium libmd libxxhash)
+	$(call libs,libcurl expat hiredis smartcols libedit jansson libfyaml libzstd zlib libsodium libcrypto libxxhash)
 LIBS_test := -lcmocka -lm
 
 # ---------------------------------------------------------------- packages

@@ -299,7 +299,7 @@ sync:
 rebalance:
   # maximum rate at which data is fetched from other peers when peers join, leave or change weight;
   # 0 pauses rebalancing
-  # rate_max: 32MiB/s
+  # rate_max: 10GiB/s
 
 hints:
   # maximum number of hints (missed writes) that a peer keeps for each replica; anti-entropy repairs

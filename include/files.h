@@ -39,6 +39,7 @@
 struct files_config {
     uint32_t chunk_size;   /* bytes of a chunk, and of the largest small file; 1 MiB */
     uint32_t part_min;     /* bytes of each part of a multipart upload but the last; 5 MiB */
+    uint32_t digest_min;   /* from this many bytes, content is hashed by OP_DIGEST; 64 KiB */
     uint64_t lease_ms;     /* an upload without progress is abandoned after this; 30 minutes */
     uint64_t multipart_ms; /* the same for a multipart upload; 7 days */
     uint64_t grace_ms;     /* the chunks of a replaced file stay readable for this; 2 minutes */
@@ -220,6 +221,8 @@ struct file_write;
 typedef bool file_join(struct file_write *write, uint32_t index, struct slice attributes,
                        uint64_t size);
 
+#define FILE_DIGEST_SIZE 384u
+
 struct file_write {
     struct file_flow base;
     /* Parameters. */
@@ -237,6 +240,13 @@ struct file_write {
     bool touches;                /* file_update and file_revert set the modification time */
     struct file_past past;       /* what file_revert copies */
     struct file_version version; /* of the new value or tombstone; file_update requires it */
+    /* Optional: further hashes of the content. The pure function `update` gets a copy of `state`,
+     * which has at most FILE_DIGEST_SIZE bytes. See file_write_digest. */
+    struct file_digest {
+        void (*update)(void *state, struct slice bytes);
+        void *state;
+        size_t size;
+    } digest;
     /* The flow has no op, and waits for file_write_feed, file_write_end or file_write_cancel. */
     bool wants_content;
     /* Outcome. */
@@ -245,6 +255,7 @@ struct file_write {
     /* Private. */
     enum { WRITE_CONTENT, WRITE_DELETE, WRITE_UPDATE, WRITE_COMPLETE, WRITE_REVERT } kind;
     _Alignas(8) uint8_t md5[96];
+    size_t hashed; /* bytes of `chunk` */
     struct buffer chunk, meta, value, extents, upload_value;
     struct slice source; /* the extents that file_revert copies */
     /* For file_remove: the revisions that the key and its fence must have; 0: any, and absent. */
@@ -263,8 +274,11 @@ void file_write_start(struct file_write *write);
 /* file_write_feed takes content, and returns how many bytes it has taken. If that is less than all
  * of them, the flow has an op and no longer wants content. */
 size_t file_write_feed(struct file_write *write, struct slice bytes);
-/* file_write_md5 returns the MD5 of the content that has been taken. */
-void file_write_md5(const struct file_write *write, uint8_t md5[FILE_MD5_SIZE]);
+/* Content is hashed a chunk at a time. file_write_digest hashes the rest of what has been taken. If
+ * it returns true, that takes an op, after which the flow wants content again. */
+bool file_write_digest(struct file_write *write);
+/* file_write_md5 hashes that rest at once, and returns the MD5 of all content so far. */
+void file_write_md5(struct file_write *write, uint8_t md5[FILE_MD5_SIZE]);
 /* file_write_end commits the content, and file_write_cancel discards it. Both prepare an op. */
 void file_write_end(struct file_write *write);
 void file_write_cancel(struct file_write *write);

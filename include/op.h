@@ -105,8 +105,10 @@ enum op_kind {
      * run, and set the wall clock, before it takes this client's next request. A node that does not
      * know the time also asks other peers for it. (-, -) */
     OP_PAUSE = 45,
+    /* Updates the state of a hash function on a worker thread. (digest, digest) */
+    OP_DIGEST = 53,
 };
-#define OP_KINDS (OP_ROLLBACK + 1)
+#define OP_KINDS (OP_DIGEST + 1)
 
 /* The type of a value, numbered as enum crdt_kind. */
 enum value_type {
@@ -610,6 +612,10 @@ struct op {
             bool is_drop;
         } indexes;
         struct {
+            void (*update)(void *state, struct slice bytes); /* a pure function */
+            struct slice state, bytes;
+        } digest;
+        struct {
             uint32_t mask; /* NOTIFY_* bits */
         } notify;
         struct {
@@ -904,7 +910,8 @@ struct result {
         struct result_scan scan;
         struct result_restore restore;
         struct result_keys keys;
-        uint64_t lock; /* OP_NSLOCK: the id for op.lock */
+        struct slice digest; /* the new state */
+        uint64_t lock;       /* OP_NSLOCK: the id for op.lock */
         const struct result_gossip *gossip;
         const struct result_mesh *mesh;
         const struct result_sql *sql; /* NULL if the query was refused at once */

@@ -1,5 +1,5 @@
-/* store.h: what a peer remembers. The core sees a store through five functions (`struct store`);
- * the memory engine behind them lives here, the RocksDB engine in `host`. Row keys and the
+/* store.h: what a peer remembers. The core sees a store through `struct store`;
+ * the memory engine behind it lives here, the RocksDB engine in `host`. Row keys and the
  * checksummed record around every value are made here and nowhere else (docs/internals/storage.md).
  */
 #ifndef GOSSAMER_STORE_H
@@ -14,18 +14,21 @@
 #include "types.h"
 
 enum store_family {
-    STORE_OBJ,    /* h5 | ns | class | row name -> object */
-    STORE_ELEM,   /* reserved */
-    STORE_IDX,    /* ns | class | key -> nothing, or its end: listing in byte order */
-    STORE_HINT,   /* owner id8 | OBJ row key -> wall ms: which owner lacks what */
-    STORE_TERM,   /* index id | hash of a value | key -> nothing: secondary indexes */
-    STORE_TRIE,   /* reserved */
-    STORE_SYS,    /* name -> what the peer knows about itself and the cluster */
-    STORE_STRONG, /* reserved */
+    STORE_OBJ,     /* h5 | ns | class | row name -> object */
+    STORE_LEDGER,  /* private to the engine */
+    STORE_IDX,     /* ns | class | key -> nothing, or its end: listing in byte order */
+    STORE_HINT,    /* owner id8 | OBJ row key -> wall ms: which owner lacks what */
+    STORE_TERM,    /* index id | hash of a value | key -> nothing: secondary indexes */
+    STORE_JOURNAL, /* number u64 -> entries; see below */
+    STORE_SYS,     /* name -> what the peer knows about itself and the cluster */
+    STORE_STRONG,  /* reserved */
     STORE_FAMILY_COUNT
 };
 
 #define STORE_KEY_SIZE_MAX (HASH_PREFIX_SIZE + NS_SIZE_MAX + 1 + ROW_NAME_SIZE_MAX) /* bytes */
+
+/* STORE_JOURNAL is a log whose keys increase. Deleting a key also deletes all keys before it. An
+ * engine may concatenate the values that one commit appends, and store them under the last key. */
 
 /* One row to put or delete, or one row found. */
 struct store_row {
@@ -34,11 +37,19 @@ struct store_row {
     bool may_use_reserve; /* a tombstone, a repair: written though the disk is nearly full */
     bool adds_data;       /* with may_use_reserve: it must leave space for later deletes */
     bool is_dependent;    /* it builds on a write that is still queued; see store_is_dependent */
+    bool may_use_volume;  /* no peer will be downgraded to a version without volumes */
+    uint32_t full_size;   /* not 0: `value` is the head of a record of this size (is_brief) */
     uint32_t replaced;    /* bytes of the row that this one replaces or deletes; 0: unknown */
     struct slice key;
     struct slice value; /* record: header and body; empty when deleted */
     struct blob *blob;  /* borrowed; the value, for an engine that keeps it; NULL: it copies */
 };
+
+/* Returns the bytes of a row's key and of its whole record. */
+static inline size_t store_row_size(const struct store_row *row)
+{
+    return row->key.size + (row->full_size ? row->full_size : row->value.size);
+}
 
 /* How much of a nearly full disk a write may use (docs/internals/storage.md#full-disks). */
 enum store_reserve { STORE_RESERVE_ALL, STORE_RESERVE_REPAIRS, STORE_RESERVE_NONE };
@@ -71,6 +82,8 @@ static inline bool store_is_dependent(const struct store_row *rows, uint32_t cou
 struct store_pin {
     struct slice value; /* record */
     void *handle;       /* the engine's */
+    struct blob *blob;  /* borrowed: it holds exactly `value`, and may be taken; or NULL */
+    uint32_t full_size; /* as in struct store_row */
 };
 
 struct store_range {
@@ -88,14 +101,33 @@ struct store_range {
     /* is_joined: objects in which nothing lives at this wall clock reading are passed over, as far
      * as their index rows tell; the first index row so passed is given itself. 0: none is. */
     uint64_t gone_ms;
+    /* For store_index_scan, of obj. Not empty: only the rows with these hash prefixes are given.
+     * They are ascending, and have HASH_PREFIX_SIZE bytes each. */
+    struct slice prefixes;
+    /* The engine may give the head of a record in place of the record (store_record_split). It then
+     * does not read the body, and does not notice if that is damaged. */
+    bool is_brief;
+    uint8_t whole_size, whole[NS_SIZE_MAX]; /* the rows of this namespace are given whole even so */
     bool is_passing;   /* what is read is not wanted again soon: caches stay as they are */
     bool drops_caches; /* the engine soon empties its caches, so that later reads check the disk */
 };
 
+/* Makes a scan read the bodies of one namespace only. */
+static inline void store_range_limit_bodies(struct store_range *range, struct slice ns)
+{
+    range->is_brief = ns.size > 0 && ns.size <= NS_SIZE_MAX;
+    range->whole_size = range->is_brief ? (uint8_t)ns.size : 0;
+    if (range->is_brief)
+        memcpy(range->whole, ns.data, ns.size);
+}
+
+/* Returns whether a scan may give the head of the row with this key (store_split.c). */
+bool store_range_takes_head(const struct store_range *range, struct slice row_key);
+
 /* Called per row in key order; false ends the scan. The row lives for the call. */
 typedef bool store_visit(void *context, const struct store_row *row);
 
-/* The five functions of an engine. The core calls `get` and `release`, and `apply` where that waits
+/* The functions of an engine. The core calls `get` and `release`, and `apply` where that waits
  * for nothing (`is_immediate`); drivers the rest. */
 struct store {
     /* get never waits. OK: `pin` holds the record until release. MISSING: certainly absent. COLD:
@@ -106,6 +138,9 @@ struct store {
      */
     enum status (*get_passing)(void *context, enum store_family family, struct slice key,
                                struct store_pin *pin);
+    /* get_brief may be NULL. It is a get that waits for the disk, and may give a head. */
+    enum status (*get_brief)(void *context, enum store_family family, struct slice key,
+                             struct store_pin *pin);
     /* prefetch may be NULL. It starts to load data rows into the CPU cache, given the
      * store_key_hash of each. */
     void (*prefetch)(void *context, const uint64_t *hashes, uint32_t count);
@@ -118,8 +153,6 @@ struct store {
      * it; END: the range is exhausted; CORRUPT, IO. */
     enum status (*scan)(void *context, const struct store_range *range, store_visit *visit,
                         void *visit_context);
-    /* checkpoint makes a consistent copy in a new directory. OK, UNSUPPORTED, IO. */
-    enum status (*checkpoint)(void *context, const char *directory);
     bool is_immediate; /* `apply` is memory only: the core may call it, and `get` shows it then */
     void *context;
 };
@@ -157,6 +190,10 @@ enum status store_key_split(struct slice row_key, uint64_t *hash_prefix, struct 
 /* store_key_listed returns the key of the index row that belongs to an OBJ row key, a slice of it;
  * empty: it has none (an element of a collection, no row key). */
 struct slice store_key_listed(struct slice row_key);
+/* store_key_prefix_end returns a key that sorts after all OBJ row keys that begin with the same
+ * hash prefix as `row_key`, and before all others after them. */
+#define STORE_PREFIX_END_SIZE (HASH_PREFIX_SIZE + NS_SIZE_MAX + 1)
+struct slice store_key_prefix_end(struct slice row_key, uint8_t into[STORE_PREFIX_END_SIZE]);
 /* store_key_partition gives the half-open range of OBJ row keys of a partition, as prefix.h cuts
  * them: for class 0 the first `bits` bits of the key hash equal `partition`. The bounds are 8 bytes
  * each, the first in bounds[0..7], the one behind the last in bounds[8..15]; returns false where
@@ -177,6 +214,8 @@ bool store_key_partition(unsigned bits, uint32_t partition, uint8_t bounds[16]);
 /* The same for versions without placement=together. The higher format applies. */
 #define STORE_FORMAT_TOGETHER 5
 #define STORE_TOGETHER_KEY "together"
+/* The same for versions without volumes. The first body that is stored in one sets it. */
+#define STORE_FORMAT_VOLUMES 6
 
 /* store_record_new makes a record with room for a body of `size` bytes, which `body` writes into;
  * store_record_seal makes it valid when they are written. NULL when no memory is left. */
@@ -190,6 +229,16 @@ struct blob *store_record_write(enum store_family family, struct slice row_key, 
 /* store_record_open verifies a record and returns its body, a slice into it. OK, CORRUPT. */
 enum status store_record_open(enum store_family family, struct slice row_key, struct slice record,
                               struct slice *body) MUST_USE;
+
+/* --- large records (store_split.c). The head of a record is a record of the same object without
+ * the bodies of its values (crdt_object_strip). */
+
+#define STORE_BODY_MIN (32u << 10) /* bytes; an engine may store such a body apart from its row */
+
+/* store_record_split returns the head of an OBJ record, and sets `body` to the part of the record
+ * that contains its bodies. It does not verify the record. NULL: readers of metadata need the
+ * bodies too, the row is too short-lived to be worth splitting, or there is no memory. */
+struct blob *store_record_split(struct slice row_key, struct slice record, struct slice *body);
 
 /* --- index rows (store_index.c). The hash of its key leads to the object, whose checksum covers
  * that same key, so that every listing verifies what it reads. Its value is a record of the moment
@@ -206,7 +255,7 @@ bool store_index_end(const struct store_row *row, uint64_t *end_ms);
 
 /* store_index_is_sound tells whether an index row may have this key. */
 bool store_index_is_sound(struct slice index_key, const struct prefix_cut *cut);
-/* store_index_scan is the engine's scan with what `is_joined` and `is_paired` ask for; it may wait
+/* store_index_scan is the engine's scan with `is_joined`, `is_paired` and `prefixes`; it may wait
  * as the engine's get does. Rows that were dropped since the scan began are passed over. OK, END,
  * CORRUPT (of the engine), COLD and IO as scan and get. */
 enum status store_index_scan(const struct store *store, const struct store_range *range,
@@ -274,7 +323,7 @@ struct store_memory;
  * then accepts only batches that free bytes, or that may use the reserve. */
 struct store_memory *store_memory_new(uint64_t bytes_max);
 void store_memory_delete(struct store_memory *memory);
-/* store_memory_ports fills the five functions. `get` never answers COLD. apply answers NO_SPACE
+/* store_memory_ports fills in the functions. `get` never answers COLD. apply answers NO_SPACE
  * above the bound. */
 struct store store_memory_ports(struct store_memory *memory);
 /* store_memory_rows and _bytes tell what it holds. */

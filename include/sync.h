@@ -18,6 +18,16 @@ struct sync_row {
     struct hash16 fingerprint;
 };
 
+/* The digest of a partition. The position of a row is the hash prefix of its key, as a number. */
+struct sync_sum {
+    struct hash16 sum;      /* of the rows' fingerprints, modulo 2^128, big-endian */
+    struct hash16 weighted; /* the same of each fingerprint times its position (sync_locate.c) */
+    uint32_t count;         /* rows */
+};
+
+/* Returns the position of an OBJ row key. */
+uint64_t sync_position(struct slice row_key);
+
 /* Rows of one partition in key order, as far as they were read. */
 struct sync_page {
     enum status status; /* OK, or why there are none */
@@ -48,8 +58,8 @@ struct sync_output {
     const struct message *message;
     uint32_t token, round;
     uint16_t partition;
-    struct slice after;       /* SYNC_LIST */
-    struct slice keys, items; /* SYNC_GIVE, SYNC_MERGE */
+    struct slice after, until; /* SYNC_LIST: no row after `until` is needed, unless it is empty */
+    struct slice keys, items;  /* SYNC_GIVE, SYNC_MERGE */
     bool is_bulk;    /* SYNC_LIST: SYNC_FETCH_MAX rows are enough, and will be given at once */
     bool is_partial; /* SYNC_GIVE: the field of AE_ITEMS */
     bool is_taken;   /* SYNC_PULLED, SYNC_ROUND_DONE: of sync_take */
@@ -73,11 +83,13 @@ struct sync_config {
     /* Tells whether we hold rows of `partition` without owning it and have offered them to `peer`:
      * what a round of sync_take may pull from us. NULL: never. */
     bool (*is_offered)(void *context, uint64_t peer, uint16_t partition);
+    /* Returns whether `peer` can locate a difference from a digest. NULL: no peer can. */
+    bool (*can_locate)(void *context, uint64_t peer);
     void *context;
 };
 
 struct sync;
-/* sync_new allocates the fingerprint table (20 bytes a partition) and the rounds. NULL: no memory.
+/* sync_new allocates the fingerprint table (36 bytes a partition) and the rounds. NULL: no memory.
  */
 struct sync *sync_new(const struct sync_config *config);
 void sync_delete(struct sync *sync);
@@ -89,8 +101,8 @@ void sync_use(struct sync *sync, uint32_t partitions);
 
 /* sync_change replaces one row's fingerprint in its partition's sum: `before` all zero for a new
  * row, `after` all zero for a dropped one. Called when a commit is reported. */
-void sync_change(struct sync *sync, uint32_t partition, const struct hash16 *before,
-                 const struct hash16 *after);
+void sync_change(struct sync *sync, uint32_t partition, uint64_t position,
+                 const struct hash16 *before, const struct hash16 *after);
 /* sync_prefetch starts to load what a write to the partition needs into the CPU cache. */
 void sync_prefetch(const struct sync *sync, uint32_t partition);
 /* sync_reset forgets all fingerprints: the store was reopened and will be counted again. Running
@@ -136,6 +148,8 @@ uint32_t sync_number(const struct sync *sync, uint32_t partition);
  * sync_is_outdated returns true until it has. */
 void sync_outdate(struct sync *sync, uint32_t partition, uint32_t number);
 bool sync_is_outdated(const struct sync *sync, uint32_t partition);
+/* sync_has_outdated returns whether that is true of any partition. */
+bool sync_has_outdated(const struct sync *sync);
 void sync_ballot_set(struct sync *sync, uint32_t partition, const struct sync_ballot *ballot);
 /* sync_ballot_judge compares; `self` is our id8, `is_continuous` false for a peer in recovery. */
 enum sync_verdict sync_ballot_judge(const struct sync_ballot *ours,
@@ -166,10 +180,14 @@ uint64_t sync_dead_total(const struct sync *sync);
  * into the count or changes one that is in it (as sync_change), and sync_count_end lets the count
  * take the place of the partition's sum. One at a time. */
 void sync_count_begin(struct sync *sync);
-void sync_count_change(struct sync *sync, const struct hash16 *before, const struct hash16 *after);
+void sync_count_change(struct sync *sync, uint64_t position, const struct hash16 *before,
+                       const struct hash16 *after);
 void sync_count_end(struct sync *sync, uint32_t partition);
-/* sync_sum_put takes over what sync_fingerprint told of a partition in another life. */
-void sync_sum_put(struct sync *sync, uint32_t partition, const struct hash16 *sum, uint32_t rows);
+/* sync_sum_get returns the digest of a partition's rows, and sync_sum_put restores it. */
+struct sync_sum sync_sum_get(const struct sync *sync, uint32_t partition);
+void sync_sum_put(struct sync *sync, uint32_t partition, const struct sync_sum *sum);
+/* sync_partition_hash is equal at two peers if they have the same rows and GC epoch there. */
+uint64_t sync_partition_hash(const struct sync *sync, uint32_t partition);
 
 /* sync_pull begins a round with `peer` under `layout`: over all partitions shared with it. OK;
  * BUSY when one with this peer runs already; FULL when rounds_max run. */

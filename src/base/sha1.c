@@ -1,14 +1,14 @@
 /* sha1.c: SHA-1, by which Redis clients name their scripts. */
-#include <sha1.h>
 
+#include "digest.h"
 #include "hash.h"
 
 void hash_sha1(struct slice text, uint8_t sha[SHA1_SIZE])
 {
-    SHA1_CTX context;
+    SHA_CTX context;
 
-    SHA1Init(&context);
+    (void)SHA1_Init(&context);
     if (text.size > 0)
-        SHA1Update(&context, text.data, text.size);
-    SHA1Final(sha, &context);
+        (void)SHA1_Update(&context, text.data, text.size);
+    (void)SHA1_Final(sha, &context);
 }

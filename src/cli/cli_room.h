@@ -347,6 +347,8 @@ int cli_ask_json(const struct cli *cli, const struct cli_request *request, json_
 int cli_get_json(const struct cli *cli, const char *path, json_t **json, struct cli_reply *reply);
 /* cli_get_cluster is cli_get_json for /v1/cluster, with key counts that are up to date. */
 int cli_get_cluster(const struct cli *cli, json_t **json, struct cli_reply *reply);
+/* Prints a line for each job in progress, with the time that remains. */
+void cli_jobs_summary(const struct cli *cli);
 
 /* cli_ask_peer asks the peer that serves HTTP at `http`, "" the one of --addr, without telling
  * problems; NULL: no good answer. "at" is the address that gave it. Free with json_decref. */

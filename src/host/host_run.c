@@ -294,9 +294,9 @@ static void host_end(struct host *host)
     host_links_close(host->links);
     if (host->loop)
         effects_reset(&host->effects); /* pins go back before the store does */
+    host_storage_stop_work(host->storage);
     edge_delete(host->edge);
     host->log.node = NULL;
-    host_storage_stop_work(host->storage);
     node_delete(host->node);
     host_storage_close(host->storage);
     if (host->tables)

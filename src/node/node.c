@@ -140,7 +140,8 @@ static void node_handle(struct node *node, const struct event *event)
         node_sql_taken(node, event->cancel.ticket);
         break;
     case EVENT_WORKED:
-        node_sql_worked(node, event->work);
+        if (!node_digest_worked(node, event->work))
+            node_sql_worked(node, event->work);
         break;
     case EVENT_STORED:
         node_stored(node, event);

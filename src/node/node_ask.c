@@ -305,6 +305,7 @@ static const struct ask_kind {
     [OP_INVITE] = {.begin = node_invite_make},
     [OP_TOKENS] = {.begin = node_tokens_begin, .needs_lists = true},
     [OP_PAUSE] = {.serve = ask_pause},
+    [OP_DIGEST] = {.serve = node_digest_begin},
 };
 
 void node_ask(struct node *node, const struct op *op, ticket asker)

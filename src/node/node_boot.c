@@ -1,13 +1,14 @@
 /* node_boot.c: from an opened store to a node that serves.
  *
- *   OPENED -> READING (rows of `sys`) -> OPEN; then counting, if no sums were kept (node_recount.c)
+ *   OPENED -> READING (rows of `sys`) -> OPEN; then counting, without a checkpoint (node_recount.c)
  *                  |                   ^
  *                  +---> SCANNING -----+   no founding: are there rows all the same?
  *
  * Rows of `sys` as they are read: clock, founding (twice), founding/parted (node_cell.c),
  * gc/<partition>, history, history/<name>, hlc, incarnation, indexes, member/<id>, owed,
- * place/<id>, seeds, sequence, service/<home><id>, space/<name>, sums/<page>. Datagrams are
- * answered from READING on; client work and replica work wait for OPEN.
+ * place/<id>, seeds, sequence, service/<home><id>, space/<name>, sums/all. After a checkpoint
+ * follow its journal, and the rows that it names (node_sums.c). Datagrams are answered from READING
+ * on; client work and replica work wait for OPEN.
  */
 #include "node_room.h"
 #include "rebalance/node_move.h"
@@ -15,9 +16,14 @@
 
 struct node_boot {
     struct node_walk walk;
+    uint8_t part;    /* enum boot_part */
+    bool has_damage; /* in a row that the checkpoint names */
 };
 
-static void boot_read(struct node *node, enum store_family family);
+/* What a start reads, in this order. */
+enum boot_part { BOOT_SYS, BOOT_JOURNAL, BOOT_NAMED, BOOT_ANY_ROW };
+
+static void boot_read(struct node *node, enum boot_part part);
 
 static void boot_finish(struct node *node)
 {
@@ -53,7 +59,7 @@ static void boot_rows(struct node *node, bool are_known)
 {
     if (!node->sync) {
         node->phase = NODE_SCANNING;
-        boot_read(node, STORE_OBJ);
+        boot_read(node, BOOT_ANY_ROW);
         return;
     }
     if (!are_known)
@@ -79,11 +85,11 @@ void node_opened(struct node *node, const struct event *event)
         seal_floor(node->seal, 0, crdt_stamp_of(node->wall_ms));
         node->started = node->now;
         node->phase = NODE_READING;
-        boot_read(node, STORE_SYS);
+        boot_read(node, BOOT_SYS);
         return;
     }
     if (node->phase == NODE_READING) { /* it was refused before all of `sys` was read */
-        boot_read(node, STORE_SYS);
+        boot_read(node, BOOT_SYS);
         return;
     }
     node_gossip_renew(node); /* the record names the actor of this opening */
@@ -121,6 +127,16 @@ static bool boot_sys_row(struct node *node, const struct store_row *row)
     return true;
 }
 
+/* A damaged row makes the start count all rows, which puts it in quarantine. */
+static bool boot_named_row(struct node *node, const struct store_row *row)
+{
+    if (node_row_decode(row, &node->object_a))
+        node_call_hooks(row_counted, node, row->key, &node->object_a);
+    else
+        node->state.boot->has_damage = true;
+    return true;
+}
+
 /* One row is enough to know that there are some. */
 static bool boot_object_row(struct node *node, const struct store_row *row)
 {
@@ -144,10 +160,16 @@ static void boot_walked(struct node *node, enum status status)
         node_lack_damaged(node);
         metric_add(&node->metrics, METRIC_STORE_CORRUPT, 1);
     }
-    if (node->phase == NODE_READING)
-        boot_rows(node, node->sync && node_sums_are_whole(node));
-    else
+    if (node->phase != NODE_READING)
         boot_finish(node);
+    else if (!node->sync || !node_sums_are_whole(node))
+        boot_rows(node, false);
+    else if (node->state.boot->part == BOOT_SYS)
+        boot_read(node, BOOT_JOURNAL);
+    else if (node->state.boot->part == BOOT_JOURNAL && node_sums_prefixes(node).size > 0)
+        boot_read(node, BOOT_NAMED);
+    else
+        boot_rows(node, !node->state.boot->has_damage);
 }
 
 static bool boot_may_read(struct node *node)
@@ -155,22 +177,24 @@ static bool boot_may_read(struct node *node)
     return node->phase < NODE_OPEN;
 }
 
-static void boot_read(struct node *node, enum store_family family)
-{
-    static const struct walk_kind sys = {.family = STORE_SYS,
-                                         .bytes_max = 4u << 20,
-                                         .row = boot_sys_row,
-                                         .end = boot_walked,
-                                         .may_read = boot_may_read,
-                                         .pause = node_walk_at_once};
-    static const struct walk_kind objects = {.family = STORE_OBJ,
-                                             .rows_max = 1,
-                                             .row = boot_object_row,
-                                             .end = boot_walked,
-                                             .may_read = boot_may_read};
+#define BOOT_WALK(of, visit, rows)                                                                 \
+    {                                                                                              \
+        .family = (of), .rows_max = (rows), .bytes_max = 4u << 20, .row = (visit),                 \
+        .end = boot_walked, .may_read = boot_may_read, .pause = node_walk_at_once                  \
+    }
 
-    node_walk_start(node, &node->state.boot->walk, family == STORE_SYS ? &sys : &objects, WALK_ALL,
-                    0);
+static void boot_read(struct node *node, enum boot_part part)
+{
+    static const struct walk_kind kinds[] = {
+        [BOOT_SYS] = BOOT_WALK(STORE_SYS, boot_sys_row, 0),
+        [BOOT_JOURNAL] = BOOT_WALK(STORE_JOURNAL, node_sums_journal_row, 0),
+        [BOOT_NAMED] = BOOT_WALK(STORE_OBJ, boot_named_row, 0),
+        [BOOT_ANY_ROW] = BOOT_WALK(STORE_OBJ, boot_object_row, 1)};
+    struct node_boot *boot = node->state.boot;
+
+    boot->part = (uint8_t)part;
+    boot->walk.prefixes = part == BOOT_NAMED ? node_sums_prefixes(node) : SLICE_NONE;
+    node_walk_start(node, &boot->walk, &kinds[part], WALK_ALL, 0);
 }
 
 static void boot_close(struct node *node)

@@ -28,6 +28,7 @@ static void write_finish(struct node *node, struct node_write *write, const stru
      * write of the same actor, which a request in flight can make even at a read-only peer. */
     if (status != STATUS_OK && done.is_object)
         node_actor_end(node, done.partition);
+    node_journal_stored(node, &done, status);
     node_full_learn(node, &done, status);
     if (status == STATUS_NO_SPACE)
         status = node_write_refused(node, &done);

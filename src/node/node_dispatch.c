@@ -112,7 +112,7 @@ const struct task_handlers node_task_handlers[] = {
     [TASK_ROW] = {.begin = row_begin, .answered = node_restore_done, .expired = row_expired,
                   .loaded = node_misplaced_reloaded, .fail = node_restore_ended},
     [TASK_PUT] = {MERGE},
-    [TASK_MERGE] = {MERGE},
+    [TASK_MERGE] = {MERGE, .answered = node_strong_copy_checked},
     [TASK_REPAIR] = {MERGE},
     [TASK_QUARANTINE] = {MERGE, .answered = node_quarantine_read},
     [TASK_SETTLE] = {.loaded = node_gc_settle_row, .stored = node_replica_stored,

@@ -70,25 +70,29 @@ class Cluster(list[dict[str, Any]]):
     def start(self):
         most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))  # servers and load inherit it
-        ports = iter(port_range(len(PORTS) * self.size))
         subprocess.run([f"{self.build}/gossamerd", "keygen", f"{self.work}/key"], check=True,
                        stdout=subprocess.DEVNULL)
-        for i in range(self.size):
-            peer = {"name": f"peer-{i + 1}"} | {name: str(next(ports)) for name in PORTS}
-            args = [f"{self.build}/gossamerd", "--data", f"{self.work}/{i}", "--name", peer["name"],
-                    "--http", f"127.0.0.1:{peer['http']}", "--mesh", f"127.0.0.1:{peer['mesh']}"]
-            for setting in (f"node.host=host-{i + 1}", f"mesh.secret_file={self.work}/key",
-                            "mesh.profile=local", "storage.engine=memory",
-                            f"proxy.listen=127.0.0.1:{peer['proxy']}", *self.settings):
-                setting = setting.replace("{s3}", peer["s3"]).replace("{resp}", peer["resp"])
-                args += ["--set", setting]
-            if self:
-                args += ["--join", f"127.0.0.1:{self[0]['mesh']}"]
-            peer |= {"command": self.wrap(args), "log": f"{self.work}/{i}.log"}
-            self.launch(peer)
-            self.append(peer)
+        for _ in range(self.size):
+            self.add()
             time.sleep(0.2)
         self.settle()
+
+    def add(self) -> dict[str, Any]:
+        """Starts one more peer."""
+        i, ports = len(self), map(str, port_range(len(PORTS)))
+        peer: dict[str, Any] = {"name": f"peer-{i + 1}", **dict(zip(PORTS, ports, strict=True))}
+        args = [f"{self.build}/gossamerd", "--data", f"{self.work}/{i}", "--name", peer["name"],
+                "--http", f"127.0.0.1:{peer['http']}", "--mesh", f"127.0.0.1:{peer['mesh']}"]
+        for setting in (f"node.host=host-{i + 1}", f"mesh.secret_file={self.work}/key",
+                        "mesh.profile=local", "storage.engine=memory",
+                        f"proxy.listen=127.0.0.1:{peer['proxy']}", *self.settings):
+            args += ["--set", setting.replace("{s3}", peer["s3"]).replace("{resp}", peer["resp"])]
+        if self:
+            args += ["--join", f"127.0.0.1:{self[0]['mesh']}"]
+        peer |= {"command": self.wrap(args), "log": f"{self.work}/{i}.log"}
+        self.launch(peer)
+        self.append(peer)
+        return peer
 
     def wrap(self, command):
         return pinned(0, command)
@@ -119,7 +123,7 @@ class Cluster(list[dict[str, Any]]):
             except OSError:
                 return False
             members = summary["members"]
-            if min(members["active"], members["alive"]) != self.size:
+            if min(members["active"], members["alive"]) != len(self):
                 return False
             if summary["partitions"]["moving"]:
                 return False

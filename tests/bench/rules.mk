@@ -72,9 +72,15 @@ bench-eviction: $(BUILD)/gossamerd $(BUILD)/bench/load ## the hit rate of a cach
 
 PROVIDES += bench-size
 .PHONY: bench-size
-bench-size: $(BUILD)/gossamerd $(BUILD)/bench/load ## gigabytes per peer and the YCSB mixes, compared with etcd and redis-server
-	@.ci/deps etcd-server redis-server
+bench-size: $(BUILD)/gossamerd $(BUILD)/gossamer $(BUILD)/bench/load ## what operations cost with 1 GB and with 10 GB on each peer
+	@.ci/deps nginx nghttp2-client
 	@tests/bench/size.py $(BUILD)
+
+PROVIDES += bench-ycsb
+.PHONY: bench-ycsb
+bench-ycsb: $(BUILD)/gossamerd $(BUILD)/bench/load ## gigabytes per peer and the YCSB mixes, compared with etcd and redis-server
+	@.ci/deps etcd-server redis-server
+	@tests/bench/ycsb.py $(BUILD)
 
 PROVIDES += bench-history
 .PHONY: bench-history

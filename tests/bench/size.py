@@ -1,411 +1,342 @@
 #!/usr/bin/env python3
-"""Loads gigabytes into each server and runs the YCSB mixes, for Gossamer, etcd and redis-server.
+"""Shows that the cost of an operation follows its work, and not the bytes that a peer stores.
 
-    tests/bench/size.py [BUILD]      a build directory with gossamerd and bench/load
+    tests/bench/size.py [BUILD]     a build directory with gossamerd, gossamer and bench/load
 
-    SIZES="1 5"                      GB of values per server; each system grows through all of them
-    SYSTEMS="eventual strong etcd redis"    also old-eventual and old-strong, which run $OLD
-    OLD=                             the gossamerd of another version, up to 1 GB; adds old-eventual
-    ETCD_SIZE=1                      GB at which the loading of etcd stops, to shorten a run
-    MIXES="A B C"                    50 %, 5 % and no updates; W: only updates
-    KEYS="uniform zipf"
-    PARTS="latency restart join"     what else to measure; the last two apply to Gossamer
-    MEMORY=                          storage.memory of each peer, not passed to $OLD; with several
-                                     values, the peers restart with each and repeat the last mixes
-    SERVERS=3 VALUE=1000 CONNECTIONS=64 ROUNDS=3 SECONDS=5 LATENCY_SECONDS=30
-    BENCH_DIR=run                    where the data goes: a real disk, about 60 GB by default
-    KEEP=                            1: leave the data there, and continue with what a run has left
+    PARTS="reads join files cold strong sql"
+    GB="1 10"         on each of three peers for `reads`, half in files and half in 1 KB values
+    OLD=              the build directory of release 0.2.0; `cold` compares with it
+    WEED=weed         the SeaweedFS program, which is left out if it is missing
+    BENCH_DIR=/tmp    where the data goes: a real disk with 45 GB free
 
-Servers run on core 0 and the load generator on core 1. The systems take turns in each round. Values
-are incompressible. Rates are per second of CPU time of all servers, and include the compactions
-that continue after the load. "PUT" is the last quarter of loading, or a tenth more if the data was
-kept; the mixes are medians of the rounds. The p99 latency is measured in an open loop at 70 % of
-the rate that the closed loop reached. etcd is used through its JSON gateway and up to 1 GB,
-redis-server (appendfsync always, WAIT 1) while it fits into half of the memory.
+Bytes read are those of all read calls, so the page cache does not hide them. CPU times are those of
+all servers, including what they still spend after the last reply.
 """
-import itertools
+import contextlib
+import hashlib
+import hmac
 import json
 import os
-import shutil
-import signal
-import socket
 import statistics
 import subprocess
 import sys
 import tempfile
 import time
-import urllib.request
 from collections.abc import Callable
-from contextlib import ExitStack, closing
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-import cluster
+import objects
+from cluster import Cluster
+from large import BUILD, TICKS, cpu_s
+from objects import BUCKET, KEY, MB, SECRET, System, pids_of, rest, send, upload
 
-BUILD = sys.argv[1] if len(sys.argv) > 1 else "build"
-OLD, MEMORY = os.environ.get("OLD", ""), os.environ.get("MEMORY", "").split()
-SIZES = sorted(float(size) for size in os.environ.get("SIZES", "1 5").split())
-SYSTEMS = os.environ.get(
-    "SYSTEMS", f"eventual {'old-eventual' if OLD else ''} strong etcd redis").split()
-MIXES = os.environ.get("MIXES", "A B C").split()
-KEYS = os.environ.get("KEYS", "uniform zipf").split()
-PARTS = os.environ.get("PARTS", "latency restart join").split()
-SERVERS, VALUE = int(os.environ.get("SERVERS", "3")), int(os.environ.get("VALUE", "1000"))
-CONNECTIONS, ROUNDS = int(os.environ.get("CONNECTIONS", "64")), int(os.environ.get("ROUNDS", "3"))
-SECONDS = int(os.environ.get("SECONDS", "5"))
-LATENCY_SECONDS = int(os.environ.get("LATENCY_SECONDS", "30"))
-ETCD_SIZE = float(os.environ.get("ETCD_SIZE", "1"))
-KEEP = os.environ.get("KEEP") == "1"
-UPDATES = {"A": 50, "B": 5, "C": 0, "W": 100}
-PORTS = 2 * SERVERS + 2  # of one system, with those of a peer that joins
-# For the part of the loading whose rate is not measured. A busy peer may reject requests beyond 64.
-FILL_CONNECTIONS = 64 * SERVERS
-READ_BACK = 20000  # keys that are sampled after the loading
-KEY_SIZE, MB, GB = 14, 10**6, 10**9
-Row = dict[str, Any]
+PARTS = os.environ.get("PARTS", "reads join files cold strong sql").split()
+SIZES = [float(size) for size in os.environ.get("GB", "1 10").split()]
+OLD, GB, VALUE, ROUNDS = os.environ.get("OLD", ""), 10**9, 1000, 3
+SETTINGS = ("storage.engine=rocksdb", "storage.memory=512MiB", "storage.scrub_period=365d")
+LISTED, PHOTO = 1000, 100_000
 
 
-def until(what: str, is_done: Callable[[], bool], seconds: float = 60) -> None:
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
-        try:
-            if is_done():
-                return
-        except OSError:
-            pass
-        time.sleep(0.05 if seconds <= 60 else 1)
-    sys.exit(f"size: timed out waiting for {what}")
+class Peers(Cluster):
+    """Peers that may use all cores, so that loading does not take hours."""
 
+    def wrap(self, command: list[str]) -> list[str]:
+        return command
 
-def ask(port: str, path: str, body: Row | None = None) -> bytes:
-    request = urllib.request.Request(f"http://127.0.0.1:{port}{path}",
-                                     method="PUT" if body else "GET",
-                                     data=json.dumps(body).encode() if body else None,
-                                     headers={"Content-Type": "application/json"})
-    with urllib.request.urlopen(request, timeout=10) as reply:
-        return bytes(reply.read())
+    def ask(self, verb: str, path: str, body: object = None) -> bytes:
+        return send(self[0]["http"], verb, path, b"" if body is None else json.dumps(body).encode())
 
-
-class System:
-    """The servers of one system, each with a directory of its own."""
-
-    size_max = float("inf")  # GB per server
-    options: tuple[str, ...] = ()  # of the load generator
-
-    def __init__(self, name: str, work: str, taken: list[str]) -> None:
-        self.name, self.work, self.keys, self.rounds = name, work, 0, 0
-        self.notes: list[str] = []
-        self.free: list[str] = [port for port in cluster.free_ports(BUILD, PORTS + len(taken))
-                                if port not in taken][:PORTS]
-        self.state = Path(work, "state.json")
-        if self.state.exists():
-            self.free, self.keys, self.rounds = json.loads(self.state.read_text())
-        self.ports = self.free[:SERVERS]  # for clients
-        self.processes: list[subprocess.Popen[bytes]] = []
-
-    def command(self, number: int) -> list[str]:
-        raise NotImplementedError
-
-    def is_ready(self) -> bool:
-        raise NotImplementedError
-
-    def start(self, number: int) -> subprocess.Popen[bytes]:
-        os.makedirs(f"{self.work}/{number}", mode=0o700, exist_ok=True)
-        with open(f"{self.work}/{number}.log", "ab") as log:
-            return subprocess.Popen(cluster.pinned(0, self.command(number)), stdout=log, stderr=log)
-
-    def open(self) -> None:
-        for number in range(SERVERS):
-            self.processes.append(self.start(number))
-            time.sleep(0.2)
-        until(self.name, self.is_ready, 300)
-
-    def close(self) -> None:
-        for process in self.processes:
-            process.send_signal(signal.SIGTERM if KEEP else signal.SIGKILL)
-        for process in self.processes:
-            process.wait()
-        if KEEP:
-            self.state.write_text(json.dumps([self.free, self.keys, self.rounds]))
-        else:
-            shutil.rmtree(self.work)
-
-    def proc(self, file: str, field: str) -> list[int]:
-        """One number from /proc/PID/FILE for each server."""
-        texts = [Path(f"/proc/{process.pid}/{file}").read_text() for process in self.processes]
-        return [int(text.split(f"\n{field}:")[1].split()[0]) for text in texts]
-
-    def cpu(self) -> float:
-        """Seconds of all servers, including children that have exited."""
-        stats = [Path(f"/proc/{process.pid}/stat").read_text() for process in self.processes]
-        ticks = sum(int(field) for stat in stats for field in stat.rsplit(")", 1)[1].split()[11:15])
-        return ticks / os.sysconf("SC_CLK_TCK")
-
-    def loaded_size(self, size: float) -> float:
-        """GB that this system holds in the step in which the others hold `size`."""
-        return size
-
-    def note(self, size: float, fact: str) -> None:
-        self.notes.append(f"- {self.name}, {self.loaded_size(size):g} GB: {fact}")
-
-    def written(self) -> float:
-        """Bytes per server."""
-        return statistics.mean(self.proc("io", "write_bytes"))
-
-    def disk(self) -> float:
-        """Bytes per server, of the first SERVERS."""
-        sizes = subprocess.run(["du", "-sB1", *(f"{self.work}/{i}" for i in range(SERVERS))],
-                               check=False, capture_output=True, text=True).stdout
-        return statistics.mean(int(line.split()[0]) for line in sizes.splitlines())
-
-    def resources(self) -> str:
-        files = max(len(os.listdir(f"/proc/{process.pid}/fd")) for process in self.processes)
-        return (f"after the mixes {self.disk() / GB:.2f} GB on disk, {files} descriptors, "
-                f"at most {max(self.proc('status', 'VmHWM')) >> 10:,} MiB resident")
-
-    def rest(self) -> None:
-        """Waits until background work has ended."""
-        def is_idle() -> bool:
-            before = self.cpu()
-            time.sleep(1)
-            return self.cpu() - before < 0.02 * len(self.processes) + 0.015
-        until("background work", is_idle, 3600)
-
-    def load(self, *options: str | int) -> Row:
-        self.rounds += 1
-        words = ["--port", ",".join(self.ports), "--random", "--size", VALUE, "--keys", self.keys,
-                 "--connections", CONNECTIONS, "--round", self.rounds, "--warm-ms", 0,
-                 *self.options, *options]
-        before = self.cpu()
-        row: Row = json.loads(subprocess.run(
-            cluster.pinned(1, [f"{BUILD}/bench/load", *map(str, words)]),
-            check=True, stdout=subprocess.PIPE).stdout)
+    def load(self, *options: str | int) -> int:
+        """Runs the load generator, and returns the number of requests."""
+        words = ["--port", ",".join(peer["http"] for peer in self), "--random", "--size", VALUE,
+                 "--connections", 64, "--warm-ms", 0, *options]
+        row = json.loads(subprocess.run([f"{BUILD}/bench/load", *map(str, words)], check=True,
+                                        stdout=subprocess.PIPE).stdout)
         if row["failed"]:
-            print(f"size: {self.name}: replies by status: {row['statuses']}", file=sys.stderr)
-        self.rest()
-        row["ops_per_cpu_s"] = row["ops"] / (self.cpu() - before)
-        return row
+            sys.exit(f"size: replies by status: {row['statuses']}")
+        return int(row["ops"])
 
-    def fill(self, keys: int, *options: str | int) -> Row:
-        first, self.keys = self.keys, max(keys, self.keys + 1)
-        return self.load("--verb", "fill", "--first", first, *options)
+    def rate(self, *options: str | int) -> float:
+        """Returns the requests per CPU second of a load."""
+        cpu = rest(pids_of(self))
+        return self.load(*options, "--seconds", 5) / (rest(pids_of(self)) - cpu)
 
+    def stop(self, is_killed: bool = False) -> None:
+        process = self[-1]["process"]
+        process.kill() if is_killed else process.terminate()
+        process.wait()
 
-class Gossamer(System):
-    program, budgets = f"{BUILD}/gossamerd", MEMORY
-
-    def __init__(self, name: str, work: str, taken: list[str]) -> None:
-        super().__init__(name, work, taken)
-        if not self.state.exists():
-            subprocess.run([self.program, "keygen", f"{work}/key"], check=True, capture_output=True)
-
-    def command(self, number: int) -> list[str]:
-        mesh = self.free[SERVERS + 1:]
-        return [self.program, "--data", f"{self.work}/{number}", "--name", f"peer-{number + 1}",
-                "--http", f"127.0.0.1:{self.free[number]}", "--mesh", f"127.0.0.1:{mesh[number]}",
-                "--set", f"node.host=host-{number + 1}", "--set", "rebalance.rate_max=1GiB/s",
-                "--set", f"mesh.secret_file={self.work}/key",
-                *(["--set", f"storage.memory={self.budgets[0]}"] if self.budgets else []),
-                *(["--join", f"127.0.0.1:{mesh[0]}"] if number else [])]
-
-    def is_ready(self) -> bool:
-        views = [json.loads(ask(port, "/v1/cluster")) for port in self.free[:len(self.processes)]]
-        return all(view["members"]["active"] == len(views) and not view["partitions"]["moving"]
-                   for view in views)
-
-    def open(self) -> None:
-        super().open()
-        if self.name.endswith("strong"):
-            ask(self.ports[0], "/v1/namespaces/bench", {"conflict": "strong"})
-            until("the namespace", lambda: all(
-                json.loads(ask(port, "/v1/namespaces/bench")).get("conflict") == "strong"
-                for port in self.ports))
-
-    def metric(self, number: int, name: str) -> int:
-        lines = ask(self.free[number], "/metrics").decode().splitlines()
-        return sum(int(line.split()[1]) for line in lines if line.startswith(f"{name} "))
-
-    def use_next_budget(self) -> None:
-        self.budgets = self.budgets[1:]
-        for number, process in enumerate(self.processes):
-            process.terminate()
-            process.wait()
-            self.processes[number] = self.start(number)
-        until("the restart", self.is_ready)
-        self.rest()
-
-    def resources(self) -> str:
-        if not self.budgets:
-            return super().resources()
-        return (f"{super().resources()} with a budget of {self.budgets[0]}; the store now uses "
-                f"{self.metric(0, 'gossamer_store_memory_bytes') >> 20:,} MiB")
-
-    def restart(self) -> str:
-        self.load("--verb", "put", "--seconds", SECONDS)  # so that there is a log to replay
-        self.processes[0].kill()
-        self.processes[0].wait()
+    def start_again(self) -> float:
+        """Returns the seconds until the last peer can take part in anti-entropy."""
         begun = time.monotonic()
-        self.processes[0] = self.start(0)
-        until("a read", lambda: len(ask(self.ports[0], "/v1/kv/bench/key/0000000000")) == VALUE)
+        self.launch(self[-1])
+        until(lambda: metric(self[-1], "gossamer_keys") > 0
+              and metric(self[-1], "gossamer_partitions_uncounted") == 0)
         took = time.monotonic() - begun
-        self.rest()
-        return f"serves {took:.2f} s after SIGKILL"
-
-    def join(self) -> str:
-        disk, cpu, begun = self.disk(), self.cpu(), time.monotonic()
-        self.processes.append(self.start(SERVERS))
-        until("the join", self.is_ready, 3600)
-        moved, took = self.metric(SERVERS, "gossamer_store_bytes"), time.monotonic() - begun
-        joined = self.cpu()
-        copies = self.keys * min(SERVERS + 1, 3)
-        until("former replicas to drop their rows", lambda: copies * 1.01 > sum(
-            self.metric(i, "gossamer_keys") for i in range(SERVERS + 1)), 3600)
-        last = 0.0
-        while abs(self.disk() - last) > disk / 100:  # RocksDB is compacted at intervals
-            last = self.disk()
-            time.sleep(max(15, took))
-            self.rest()
-        return (f"one more peer fetches {moved / MB:,.0f} MB in {took:.0f} s, at "
-                f"{moved / MB / (joined - cpu):.1f} MB per CPU second; the others used "
-                f"{disk / GB:.2f} GB each, and {self.disk() / GB:.2f} GB after "
-                f"{self.cpu() - joined:.0f} more CPU seconds")
+        self.settle()
+        return took
 
 
-class OldGossamer(Gossamer):
-    size_max, program, budgets = 1.0, OLD, []
+def until(is_done: Callable[[], bool]) -> None:
+    end = time.monotonic() + 1800
+    while not is_done():
+        if time.monotonic() > end:
+            sys.exit("size: the cluster has not finished within 30 minutes")
+        time.sleep(0.05)
 
 
-class Etcd(System):
-    size_max, options = 1.0, ("--etcd",)
-
-    def loaded_size(self, size: float) -> float:
-        return min(size, ETCD_SIZE)
-
-    def command(self, number: int) -> list[str]:
-        urls = [f"http://127.0.0.1:{port}" for port in self.free[SERVERS:2 * SERVERS]]
-        client = f"http://127.0.0.1:{self.ports[number]}"
-        return ["etcd", "--name", f"m{number}", "--data-dir", f"{self.work}/{number}",
-                "--listen-client-urls", client, "--advertise-client-urls", client,
-                "--listen-peer-urls", urls[number], "--initial-advertise-peer-urls", urls[number],
-                "--initial-cluster", ",".join(f"m{i}={url}" for i, url in enumerate(urls)),
-                "--quota-backend-bytes", str(8 << 30)]
-
-    def is_ready(self) -> bool:
-        return all(b"true" in ask(port, "/health") for port in self.ports)
+def metric(peer: dict[str, Any], name: str) -> float:
+    with contextlib.suppress(OSError), contextlib.closing(objects.connect(peer["http"])) as link:
+        link.request("GET", "/metrics")
+        lines = link.getresponse().read().decode().splitlines()
+        return sum(float(line.split()[1]) for line in lines if line.startswith(f"{name} "))
+    return -1
 
 
-class Redis(System):
-    size_max = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGESIZE") / 2 / SERVERS / GB
-    options = ("--query", "redis", *(["--wait"] if SERVERS > 1 else []))
-
-    def __init__(self, name: str, work: str, taken: list[str]) -> None:
-        super().__init__(name, work, taken)
-        self.ports = self.ports[:1]
-
-    def command(self, number: int) -> list[str]:
-        return ["redis-server", "--port", self.free[number], "--bind", "127.0.0.1", "--save", "",
-                "--appendonly", "yes", "--appendfsync", "always", "--dir", f"{self.work}/{number}",
-                *(["--replicaof", "127.0.0.1", self.ports[0]] if number else [])]
-
-    def is_ready(self) -> bool:
-        with socket.create_connection(("127.0.0.1", int(self.ports[0])), 5) as link:
-            link.sendall(b"INFO replication\r\n")
-            return link.recv(65536).count(b"state=online") == SERVERS - 1
+def io_of(pid: int, field: str) -> int:
+    return int(Path(f"/proc/{pid}/io").read_text().split(f"{field}:")[1].split()[0])
 
 
-def report(system: System, size: float, load: str, rows: list[Row], paced: Row | None) -> None:
-    failed = sum(row["failed"] for row in [*rows, *([paced] if paced else [])])
-    print(f"| {system.name} | {system.loaded_size(size):g} | {load} | "
-          f"{statistics.median(row['ops_per_cpu_s'] for row in rows):,.0f} | "
-          f"{statistics.median(row['ops_s'] for row in rows):,.0f} | "
-          + (f"{paced['p99_us'] / 1000:.1f}" if paced else "") + f" | {failed} |", flush=True)
+def written(pids: list[int]) -> int:
+    return sum(io_of(pid, "write_bytes") for pid in pids)
 
 
-def run_mixes(systems: list[System], size: float, label: str = "") -> None:
-    for mix, keys in itertools.product(MIXES, KEYS):
-        options = ["--verb", "mix", "--puts", str(UPDATES[mix]), *["--zipf"] * (keys == "zipf")]
-        rounds: dict[System, list[Row]] = {system: [] for system in systems}
-        for system in systems * ROUNDS:
-            rounds[system].append(system.load(*options, "--seconds", SECONDS))
-        for system, rows in rounds.items():
-            rate = int(0.7 * statistics.median(row["ops_s"] for row in rows))
-            paced = (system.load(*options, "--seconds", LATENCY_SECONDS, "--rate", rate)
-                     if "latency" in PARTS else None)
-            report(system, size, f"{mix}, {keys}{label}", rows, paced)
+def report(name: str, result: str, target: str) -> None:
+    print(f"| {name} | {result} | {target} |", flush=True)
 
 
-def run_loading(systems: list[System], size: float) -> None:
-    keys = {system: int(system.loaded_size(size) * GB / VALUE) for system in systems}
-    before = {system: (system.keys, system.written()) for system in systems}
-    rounds = {system: [system.fill(keys[system] * 3 // 4, "--connections", FILL_CONNECTIONS)]
-              for system in systems}
-    steps = {system: max(keys[system] - system.keys, keys[system] // 10) // ROUNDS
-             for system in systems}
-    for system in systems * ROUNDS:
-        rounds[system].append(system.fill(system.keys + steps[system]))
-    for system, rows in rounds.items():
-        had, written = before[system]
-        # A median would leave out the rounds with the large compactions.
-        total = {name: statistics.harmonic_mean(row[name] for row in rows[1:])
-                 for name in ("ops_per_cpu_s", "ops_s")}
-        total["failed"] = sum(row["failed"] for row in rows)
-        loaded = (system.keys - had) * (VALUE + KEY_SIZE)
-        system.note(size, f"{(system.written() - written) / loaded:.2f} bytes written per byte "
-                          f"loaded, {system.disk() / GB:.2f} GB on disk")
-        rate = int(0.7 * total["ops_s"])
-        paced = (system.fill(system.keys + rate * LATENCY_SECONDS, "--rate", rate)
-                 if "latency" in PARTS else None)
-        report(system, size, "PUT", [total], paced)
-        sample = system.load("--verb", "get", "--count", READ_BACK)
-        system.note(size, f"{sample['failed']} of {sample['ops']:,} random keys did not read back")
+# --- bytes read at two sizes
 
 
-def measure(systems: list[System], size: float) -> None:
-    run_loading(systems, size)
-    run_mixes(systems, size)
-    for system in systems:
-        system.note(size, system.resources())
-        if not isinstance(system, Gossamer):
-            continue
-        if "restart" in PARTS:
-            system.note(size, system.restart())
-        while size == SIZES[-1] and len(system.budgets) > 1:
-            system.use_next_budget()
-            run_mixes([system], size, f", {system.budgets[0]}")
-            system.note(size, system.resources())
-        if "join" in PARTS and size == SIZES[-1]:
-            system.note(size, system.join())
+def bytes_read(peers: Peers, action: Callable[[], object]) -> int:
+    rest(pids_of(peers))
+    before = {pid: io_of(pid, "rchar") for pid in pids_of(peers)}
+    action()
+    time.sleep(3)  # background jobs begin at their next tick
+    rest(pids_of(peers))
+    return sum(io_of(pid, "rchar") - before.get(pid, 0) for pid in pids_of(peers))
+
+
+def in_volumes(peers: Peers) -> int:
+    return sum(path.stat().st_blocks * 512 for path in Path(peers.work).glob("*/db/*.vol"))
+
+
+def operations(peers: Peers, step: int, keys: int) -> dict[str, float]:
+    port, doomed = peers[0]["http"], [50 * MB] + [MB] * 50
+    row: dict[str, float] = {}
+
+    def restart() -> None:
+        peers.stop()
+        peers.start_again()
+
+    def crash() -> None:
+        peers.stop(is_killed=True)
+        row["ready"] = peers.start_again()
+
+    def repair() -> None:
+        peers.stop()
+        for i in range(100):
+            send(port, "PUT", f"/v1/kv/bench/missed/{step}/{i}", b"v" * VALUE)
+        peers.start_again()
+        until(lambda: metric(peers[-1], "gossamer_sync_keys_repaired_total") >= 100)
+
+    def delete() -> None:
+        goal = in_volumes(peers) - 3 * sum(doomed) * 0.99
+        for i in range(len(doomed)):
+            peers.ask("DELETE", f"/v1/files/{BUCKET}/doomed/{i}")
+        while in_volumes(peers) > goal:
+            time.sleep(1)
+
+    def listing() -> None:
+        found = json.loads(peers.ask("GET", f"/v1/files/{BUCKET}?prefix=photos/&limit={LISTED}"))
+        if len(found["files"]) != LISTED:
+            sys.exit("size: the listing is incomplete")
+
+    for i, size in enumerate(doomed):
+        upload(port, f"doomed/{i}", size)
+    for peer in list(peers):  # so that all caches are cold and all logs empty, at both sizes
+        peers.append(peers.pop(peers.index(peer)))
+        restart()
+    for name, action in (
+            ("create a bucket", lambda: peers.ask("PUT", f"/v1/namespaces/empty-{step}",
+                                                  {"conflict": "strong"})),
+            ("change a setting",
+             lambda: peers.ask("PUT", "/v1/namespaces/bench", {"balance": ("rr", "hcl")[step % 2]})),
+            ("list 1,000 objects", listing), ("restart", restart), ("repair 100 keys", repair),
+            ("delete 100 MB", delete), ("an idle minute", lambda: time.sleep(60))):
+        row[name] = bytes_read(peers, action)
+    peers.load("--verb", "put", "--keys", keys, "--count", 20000)
+    row["restart after `kill -9`"] = bytes_read(peers, crash)
+    return row
+
+
+def reads() -> None:
+    rows, keys, files = [], 0, LISTED * PHOTO
+    with Peers(BUILD, 3, *SETTINGS, "hints.count_max=0") as peers:
+        for i in range(LISTED):
+            upload(peers[0]["http"], f"photos/{i}", PHOTO, PHOTO)
+        for step, size in enumerate(SIZES):
+            first, keys = keys, int(size * GB / 2 / VALUE)
+            peers.load("--verb", "fill", "--first", first, "--keys", keys, "--connections", 192)
+            while files < size * GB / 2:
+                upload(peers[0]["http"], f"videos/{files}", 100 * MB)
+                files += 100 * MB
+            rows.append(operations(peers, step, keys))
+            print(f"size: {size:g} GB: {rows[-1]}", file=sys.stderr, flush=True)
+    ready = [row.pop("ready") for row in rows]
+    for name, small in rows[0].items():
+        large = rows[-1][name]
+        report(f"Bytes read at {SIZES[-1]:g} GB against {SIZES[0]:g} GB: {name}",
+               f"{large / small:.2f} ({large / MB:.2f} and {small / MB:.2f} MB)", "at most 1.5")
+    report("From the restart after `kill -9` until repair can run", f"{max(ready):.1f} s", "3 s")
+
+
+# --- files
+
+
+def join() -> None:
+    out = 'gossamer_mesh_bytes_total{dir="out"}'
+    with Peers(BUILD, 3, *SETTINGS) as peers:
+        for i in range(10):
+            upload(peers[i % 3]["http"], str(i), 100 * MB)
+        cpu, disk = rest(pids_of(peers)), written(pids_of(peers))
+        sent, begun = sum(metric(peer, out) for peer in peers), time.monotonic()
+        peers.add()
+        until(peers.is_settled)
+        took, moved = time.monotonic() - begun, metric(peers[-1], "gossamer_store_bytes")
+        until(lambda: in_volumes(peers) < 3.05 * GB)  # the former replicas have dropped theirs
+        cpu = rest(pids_of(peers)) - cpu
+        report("A join with files: bytes written, and bytes sent, for each byte moved",
+               f"{(written(pids_of(peers)) - disk) / moved:.2f}; "
+               f"{(sum(metric(peer, out) for peer in peers) - sent) / moved:.2f}", "1.5; 1.3")
+        report("The same, MB per CPU second",
+               f"{moved / MB / cpu:.0f} ({moved / MB:.0f} MB in {took:.0f} s)", "60")
+
+
+def put_signed(port: str, path: str, body: bytes, digest: str) -> None:
+    now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+    scope = f"{now[:8]}/us-east-1/s3/aws4_request"
+    headers = {"host": f"127.0.0.1:{port}", "x-amz-content-sha256": digest, "x-amz-date": now}
+    names, lines = ";".join(headers), "".join(f"{k}:{v}\n" for k, v in headers.items())
+    request = hashlib.sha256(f"PUT\n{path}\n\n{lines}\n{names}\n{digest}".encode()).hexdigest()
+    signature = f"AWS4{SECRET}".encode()
+    for part in (*scope.split("/"), f"AWS4-HMAC-SHA256\n{now}\n{scope}\n{request}"):
+        signature = hmac.digest(signature, part.encode(), "sha256")
+    headers["authorization"] = (f"AWS4-HMAC-SHA256 Credential={KEY}/{scope}, "
+                                f"SignedHeaders={names}, Signature={signature.hex()}")
+    with contextlib.closing(objects.connect(port)) as link:
+        with contextlib.suppress(ConnectionError):  # the response names the cause
+            link.request("PUT", path, body, headers)
+        if (reply := link.getresponse()).status != 200:
+            sys.exit(f"size: PUT {path}: {reply.read()!r}")
+
+
+def loop_s(pid: int) -> float:
+    fields = Path(f"/proc/{pid}/task/{pid}/stat").read_text().rsplit(")", 1)[1].split()
+    return (int(fields[11]) + int(fields[12])) / TICKS
+
+
+def upload_signed(system: System, row: objects.Row, turn: int, body: bytes) -> list[float]:
+    """Returns MB per CPU second, bytes written per byte, and the entry peer's loop ms per MB."""
+    digest = hashlib.sha256(body).hexdigest()
+    paths = [f"/{BUCKET}/{row.size}/{turn}-{client}-{i}"
+             for client in range(row.clients) for i in range(row.each)]
+    cpu, disk, loop = rest(system.pids), written(system.pids), loop_s(system.pids[0])
+    with ThreadPoolExecutor(row.clients) as pool:
+        list(pool.map(lambda path: put_signed(system.ports[0], path, body, digest), paths))
+    size = len(paths) * len(body)
+    return [size / MB / (rest(system.pids) - cpu), (written(system.pids) - disk) / size,
+            1000 * (loop_s(system.pids[0]) - loop) / (size / MB)]
+
+
+def files() -> None:
+    row, body = objects.ROWS[1], os.urandom(objects.ROWS[1].size)
+    with contextlib.ExitStack() as stack:
+        work = stack.enter_context(tempfile.TemporaryDirectory(dir=os.environ.get("BENCH_DIR")))
+        os.mkdir(f"{work}/site")
+        Path(f"{work}/site/page.html").write_text("page")
+        Path(f"{work}/site/index.html").touch()
+        Path(f"{work}/{row.size}").write_bytes(body)
+        ours, nginx = (stack.enter_context(start(work))
+                       for start in (objects.gossamer, objects.nginx))
+        weed = objects.WEED and stack.enter_context(objects.seaweedfs(work, objects.WEED))
+        with contextlib.suppress(SystemExit):  # its first concurrent uploads can fail
+            upload_signed(weed or ours, row, ROUNDS, body)
+        rounds = []
+        for turn in range(ROUNDS):
+            put = upload_signed(ours, row, turn, body)
+            rounds.append([*put, put[0] / upload_signed(weed, row, turn, body)[0] if weed else 0,
+                           objects.measure(work, ours, row, turn)
+                           / objects.measure(work, nginx, row, turn)])
+    rate, disk, loop, put_ratio, get_ratio = map(statistics.median, zip(*rounds, strict=True))
+    report("Signed `PUT` of 64 MB against SeaweedFS with three copies, per CPU second",
+           f"{f'{put_ratio:.2f}' if weed else 'not installed'} ({rate:.0f} MB)", "2.5")
+    report("`GET` of 64 MB against nginx", f"{get_ratio:.2f}", "0.45")
+    report("Bytes written for each byte uploaded", f"{disk:.2f}", "3.3")
+    report("Event loop time of the entry peer for each uploaded MB", f"{loop:.1f} ms", "3 ms")
+
+
+# --- keys
+
+
+def compare(a: Callable[[], float], b: Callable[[], float]) -> str:
+    pairs = [(a(), b()) for _ in range(ROUNDS)]
+    first, second = map(statistics.median, zip(*pairs, strict=True))
+    return f"{statistics.median(x / y for x, y in pairs):.2f} ({first:,.0f} and {second:,.0f})"
+
+
+def cold() -> None:
+    keys = GB // VALUE
+    with Peers(BUILD, 3, *SETTINGS) as new, Peers(OLD, 3, *SETTINGS) as old:
+        for peers in (new, old):
+            peers.load("--verb", "fill", "--keys", keys, "--connections", 192)
+        get = ("--verb", "get", "--keys", keys)
+        report("Quorum `GET` of cold keys against 0.2.0, per CPU second",
+               compare(lambda: new.rate(*get), lambda: old.rate(*get)), "2")
+
+
+def strong() -> None:
+    with Peers(BUILD, 3, *SETTINGS) as many, Peers(BUILD, 3, *SETTINGS) as few:
+        for peers, keys in ((many, 10**6), (few, 10**4)):
+            peers.ask("PUT", "/v1/namespaces/bench", {"conflict": "strong"})
+            time.sleep(5)
+            peers.load("--verb", "fill", "--keys", keys, "--size", 100, "--connections", 192)
+        put = ("--verb", "put", "--size", 100, "--keys")
+        report("Overwrites among a million `spread` strong keys against 10,000, per CPU second",
+               compare(lambda: many.rate(*put, 10**6), lambda: few.rate(*put, 10**4)), "0.7")
+
+
+def sql() -> None:
+    with Peers(BUILD, 5, *SETTINGS) as peers:
+        peers.ask("PUT", "/v1/namespaces/past", {"history": "1d"})
+        time.sleep(5)
+        for i in range(10):
+            peers.ask("PUT", f"/v1/kv/past/{i}", {"n": i})
+        time.sleep(2)
+        moment = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+
+        def cost(parameters: str) -> float:
+            """Returns CPU microseconds per query."""
+            cpu, end, count = rest(pids_of(peers)), time.monotonic() + 3, 0
+            while time.monotonic() < end:
+                answer = peers.ask("POST", f"/v1/sql{parameters}",
+                                   {"sql": "SELECT count(*) FROM past"})
+                if json.loads(answer)["rows"] != [[10]]:
+                    sys.exit(f"size: the query returns {answer!r}")
+                count += 1
+            return 1e6 * (cpu_s(pids_of(peers)) - cpu) / count
+
+        report("SQL at a past time over ten keys, five peers, against the present, CPU µs",
+               compare(lambda: cost(f"?at={moment}"), lambda: cost("")), "at most 3")
 
 
 def main() -> None:
-    kinds: dict[str, type[System]] = {"eventual": Gossamer, "strong": Gossamer, "etcd": Etcd,
-                                      "redis": Redis}
-    if OLD:
-        kinds |= {"old-eventual": OldGossamer, "old-strong": OldGossamer}
-    for name in SYSTEMS:
-        if name not in kinds:
-            sys.exit(f"size: unknown system {name}; choose from {', '.join(kinds)}")
-    directory = os.environ.get("BENCH_DIR", "run")
-    os.makedirs(directory, exist_ok=True)
-    needed = 1.5 * SERVERS * GB * sum(min(SIZES[-1], kinds[name].size_max) for name in SYSTEMS)
-    if shutil.disk_usage(directory).free < needed:
-        sys.exit(f"size: {directory} needs {needed / GB:.0f} GB of free space")
-    print("| system | GB | load | per CPU second | per second | p99 at 70 %, ms | failed |\n"
-          "|---|--:|---|--:|--:|--:|--:|", flush=True)
-    systems: list[System] = []
-    with ExitStack() as stack:
-        stack.callback(lambda: print("", *(note for system in systems for note in system.notes),
-                                     sep="\n"))
-        for name in SYSTEMS:
-            work = (f"{directory}/size.{name}" if KEEP
-                    else tempfile.mkdtemp(prefix="size.", dir=directory))
-            os.makedirs(work, exist_ok=True)
-            taken = [port for system in systems for port in system.free]
-            systems.append(stack.enter_context(closing(kinds[name](name, work, taken))))
-            systems[-1].open()
-            systems[-1].rest()
-        for size in SIZES:
-            measure([system for system in systems if size <= system.size_max], size)
+    print("| Measurement | Result | Target |\n|---|--:|--:|", flush=True)
+    for part in (reads, join, files, cold, strong, sql):
+        if part.__name__ in PARTS and (OLD or part is not cold):
+            part()
 
 
 if __name__ == "__main__":

@@ -241,7 +241,7 @@ void sim_disk_synced(struct sim *sim, struct sim_node *peer, const struct sim_ev
 void sim_disk_read(struct sim *sim, struct sim_node *peer, const struct effect *effect)
 {
     const struct store_range *range = &effect->read.range;
-    size_t size = range->from.size + range->until.size;
+    size_t size = range->from.size + range->until.size + range->prefixes.size;
     uint8_t *bytes = malloc(size + 1);
     struct sim_event *event;
 
@@ -250,6 +250,8 @@ void sim_disk_read(struct sim *sim, struct sim_node *peer, const struct effect *
         memcpy(bytes, range->from.data, range->from.size);
     if (range->until.size)
         memcpy(bytes + range->from.size, range->until.data, range->until.size);
+    if (range->prefixes.size)
+        memcpy(bytes + size - range->prefixes.size, range->prefixes.data, range->prefixes.size);
     event = sim_after(sim, prng_below(&sim->rng, 2u * sim->plan.disk_us + 1u), SIM_LOADED,
                       slice_of(bytes, size));
     free(bytes);
@@ -260,6 +262,7 @@ void sim_disk_read(struct sim *sim, struct sim_node *peer, const struct effect *
     event->range = *range;
     event->range.from = slice_of(event->bytes.data, range->from.size);
     event->range.until = slice_of(event->bytes.data + range->from.size, range->until.size);
+    event->range.prefixes.data = event->range.until.data + range->until.size;
 }
 
 /* A page. Values stay where they are: nothing is applied to the disk during a step. */
@@ -306,6 +309,24 @@ static enum status disk_load(const struct sim_event *event, struct store *memory
     return status;
 }
 
+/* Half of the keys behave as if their bodies were in volumes, whatever their size. */
+static void disk_give_heads(const struct store_range *range, struct disk_rows *rows)
+{
+    array_each (struct store_row, row, rows->rows, rows->count) {
+        struct slice body;
+
+        row->blob = row->family == STORE_OBJ && store_key_hash(row->key) % 2 == 0 &&
+                            store_range_takes_head(range, row->key) &&
+                            store_record_open(STORE_OBJ, row->key, row->value, &body) == STATUS_OK
+                        ? store_record_split(row->key, row->value, &body)
+                        : NULL;
+        if (row->blob) {
+            row->full_size = (uint32_t)row->value.size;
+            row->value = blob_slice(row->blob);
+        }
+    }
+}
+
 /* Delivers a page later, as a reading thread may. Writes can commit in between. */
 static void disk_deliver_later(struct sim *sim, const struct sim_node *peer,
                                const struct event *loaded)
@@ -334,6 +355,8 @@ void sim_disk_loaded(struct sim *sim, struct sim_node *peer, const struct sim_ev
     rows.status = STATUS_OK;
     rows.count = 0;
     loaded.loaded.status = event->rows ? event->status : disk_load(event, &memory, &rows, &pin);
+    if (event->range.is_brief)
+        disk_give_heads(&event->range, &rows);
     loaded.loaded.rows = event->rows ? event->rows : rows.rows;
     loaded.loaded.count = event->rows ? event->row_count : rows.count;
     if (sim->plan.has_stale_reads && !event->rows)
@@ -342,6 +365,8 @@ void sim_disk_loaded(struct sim *sim, struct sim_node *peer, const struct sim_ev
         sim_step(sim, peer, &loaded);
     if (pin.handle)
         memory.release(memory.context, &pin);
+    for (uint32_t i = 0; event->range.is_brief && i < rows.count; i++)
+        blob_drop(&rows.rows[i].blob);
 }
 
 static void disk_work_after(struct sim *sim, struct sim_node *peer, struct work *work, bool has_run)

@@ -25,6 +25,7 @@ struct files_world {
 
 const struct files_config FILES_CONFIG = {.chunk_size = FILES_CHUNK_SIZE,
                                           .part_min = 1,
+                                          .digest_min = FILES_CHUNK_SIZE / 4,
                                           .lease_ms = LEASE_MS,
                                           .multipart_ms = LEASE_MS,
                                           .grace_ms = FILES_GRACE_MS};

@@ -252,6 +252,42 @@ int ftruncate64(int fd, off_t size)
     return shim_truncate("ftruncate64", fd, size);
 }
 
+/* A hole is noted as a write of zeros. */
+static int shim_fallocate(const char *name, int fd, int mode, off_t offset, off_t size)
+{
+    int (*next)(int, int, off_t, off_t) = (int (*)(int, int, off_t, off_t))shim_next(name);
+    char room[512];
+    const char *path = mode & FALLOC_FL_PUNCH_HOLE ? shim_path(fd, room) : NULL;
+    struct stat info;
+    void *zeros;
+    int status;
+
+    if (!path)
+        return next(fd, mode, offset, size);
+    pthread_mutex_lock(&shim_lock);
+    status = next(fd, mode, offset, size);
+    if (status == 0 && fstat(fd, &info) == 0 && offset + size <= info.st_size &&
+        (zeros = calloc(1, (size_t)size))) {
+        shim_note((struct shim_record){.kind = SHIM_WRITE,
+                                       .offset = (uint64_t)offset,
+                                       .data_size = (uint32_t)size},
+                  path, NULL, zeros);
+        free(zeros);
+    }
+    pthread_mutex_unlock(&shim_lock);
+    return status;
+}
+
+int fallocate(int fd, int mode, off_t offset, off_t size)
+{
+    return shim_fallocate("fallocate", fd, mode, offset, size);
+}
+
+int fallocate64(int fd, int mode, off_t offset, off_t size)
+{
+    return shim_fallocate("fallocate64", fd, mode, offset, size);
+}
+
 int rename(const char *from, const char *to)
 {
     int (*next)(const char *, const char *) =

@@ -9,6 +9,9 @@
  *   acknowledged ⊆ recovered ⊆ attempted,  batches are whole,  none is missing before one that is
  * there
  *
+ * Every fourth batch also writes, replaces or deletes a large body. After each cut, the bodies of
+ * the last recovered batch must be intact, and the volumes must soon hold nothing else.
+ *
  * CRASH_IMAGES says how many disks (200); CRASH_SEED which. */
 #include <fcntl.h>
 #include <spawn.h>
@@ -17,10 +20,12 @@
 #include <unistd.h>
 
 #include "test.h"
+#include "bodies.h"
 #include "bytes.h"
 #include "ensure.h"
 #include "storage/host_rocks.h"
 #include "storage/host_storage.h"
+#include "storage/host_volume.h"
 #include "prng.h"
 #include "scratch.h"
 #include "store.h"
@@ -30,6 +35,9 @@
 #define IN_FLIGHT 12u
 #define ROWS_PER_BATCH 3u
 #define VALUE_MAX 24000u
+#define LARGE_EVERY 4u
+#define LARGE_KEYS 4u
+#define VOLUME_SIZE 200000u
 #define OPS_MAX 200000u
 #define FILES_MAX 4096u
 #define SAID_ACKNOWLEDGED ((uint64_t)1 << 63)
@@ -57,6 +65,60 @@ static struct slice row_value(uint64_t batch, unsigned row, uint8_t room[VALUE_M
     memset(room, (int)(batch & 0xff), size);
     bytes_store_u64(room, batch);
     return slice_of(room, size);
+}
+
+/* What a batch leaves in one of the keys for large bodies. */
+struct large {
+    uint64_t batch, key, seed;
+    size_t size; /* 0: the key is deleted */
+};
+
+/* There are only two large bodies for each key, so some are written again unchanged. */
+static struct large large_of(uint64_t batch)
+{
+    static const size_t sizes[] = {0, 100, STORE_BODY_MIN, STORE_BODY_MIN + 9000};
+    struct large large = {.batch = batch};
+    struct prng prng;
+
+    prng_init(&prng, batch);
+    large.key = prng_below(&prng, LARGE_KEYS);
+    large.size = sizes[prng_below(&prng, 4)];
+    large.seed = large.key + large.size;
+    return large;
+}
+
+/* Returns the state of a key after a number of batches. */
+static struct large large_after(uint64_t batches, uint64_t key)
+{
+    struct large last = {.key = key};
+
+    for (uint64_t batch = 0; batch < batches; batch += LARGE_EVERY)
+        last = large_of(batch).key == key ? large_of(batch) : last;
+    return last;
+}
+
+static uint64_t large_space(uint64_t batches)
+{
+    uint64_t bytes = 0;
+
+    for (uint64_t key = 0; key < LARGE_KEYS; key++)
+        if (large_after(batches, key).size >= STORE_BODY_MIN)
+            bytes += host_volume_space((uint32_t)large_after(batches, key).size);
+    return bytes;
+}
+
+/* The caller drops the row's blob. */
+static struct store_row large_row(struct large large, uint8_t room[STORE_KEY_SIZE_MAX])
+{
+    struct store_row row = {.family = STORE_OBJ,
+                            .is_delete = large.size == 0,
+                            .may_use_volume = true,
+                            .key = row_key(large.key, ROWS_PER_BATCH, room)};
+
+    row.blob =
+        row.is_delete ? NULL : bodies_record(row.key, large.batch + 1, large.seed, large.size);
+    row.value = blob_slice(row.blob);
+    return row;
 }
 
 /* --- the writer */
@@ -89,9 +151,9 @@ static void writer_stored(void *context, struct event *event)
 
 static void write_batch(struct host_storage *storage, uint64_t batch)
 {
-    uint8_t keys[ROWS_PER_BATCH][STORE_KEY_SIZE_MAX];
+    uint8_t keys[ROWS_PER_BATCH + 1][STORE_KEY_SIZE_MAX];
     uint8_t *values = malloc(ROWS_PER_BATCH * VALUE_MAX);
-    struct store_row rows[ROWS_PER_BATCH];
+    struct store_row rows[ROWS_PER_BATCH + 1];
 
     ensure(values != NULL);
     for (unsigned i = 0; i < ROWS_PER_BATCH; i++) {
@@ -99,7 +161,9 @@ static void write_batch(struct host_storage *storage, uint64_t batch)
         rows[i].key = row_key(batch, i, keys[i]);
         rows[i].value = row_value(batch, i, values + i * VALUE_MAX);
     }
-    host_storage_write(storage, batch, rows, ROWS_PER_BATCH);
+    rows[ROWS_PER_BATCH] = large_row(large_of(batch), keys[ROWS_PER_BATCH]);
+    host_storage_write(storage, batch, rows, ROWS_PER_BATCH + (batch % LARGE_EVERY == 0));
+    blob_drop(&rows[ROWS_PER_BATCH].blob);
     free(values);
 }
 
@@ -110,6 +174,7 @@ static void run_session(struct writer_state *state, const char *directory, uint6
                                          .commit_ops = 1024,
                                          .commit_bytes = 4u << 20,
                                          .mark_interval_ms = 20,
+                                         .volume_size = VOLUME_SIZE,
                                          .wake = wake_by_pipe,
                                          .wake_context = &state->wake[1]};
     char detail[HOST_DETAIL_SIZE];
@@ -132,6 +197,8 @@ static void run_session(struct writer_state *state, const char *directory, uint6
         ensure(!host_storage_flush(storage));
         ensure(read(state->wake[0], bytes, sizeof bytes) > 0);
         host_storage_poll(storage, UINT32_MAX, writer_stored, state);
+        if (state->in_flight == 0 && prng_chance(&prng, 1, 4)) /* so that holes are punched */
+            ensure(bodies_await(directory, large_space(batch)));
     }
     host_storage_close(storage);
 }
@@ -398,11 +465,11 @@ static void image_write(const struct image *image, const char *directory)
     }
 }
 
-/* Few random cuts fall between a write to the log and its sync, so this moves the cut there. */
-static void image_aim_at_log(struct image *image, const struct history *history)
+/* Few random cuts fall between a write to a log or volume and its sync, so this moves the cut. */
+static void image_aim(struct image *image, const struct history *history, const char *suffix)
 {
     for (uint32_t i = image->cut; i < history->count; i++)
-        if (history->ops[i].kind == WRITE && strstr(history->ops[i].path, ".log")) {
+        if (history->ops[i].kind == WRITE && strstr(history->ops[i].path, suffix)) {
             image->cut = i + 1;
             return;
         }
@@ -413,8 +480,8 @@ static void image_make(struct image *image, const struct history *history, struc
 {
     memset(image, 0, sizeof *image);
     image->cut = (uint32_t)prng_between(prng, 20, history->count);
-    if (prng_chance(prng, 1, 2))
-        image_aim_at_log(image, history);
+    if (prng_chance(prng, 2, 3))
+        image_aim(image, history, prng_chance(prng, 2, 3) ? ".log" : ".vol");
     image_follow(image, history);
     image_draw(image, prng);
     image_fill(image, history, prng);
@@ -452,6 +519,22 @@ static unsigned rows_found(const struct store *store, uint64_t batch)
     return found;
 }
 
+static void check_large(const struct store *store, const char *directory, uint64_t batches)
+{
+    assert_true(bodies_await(directory, large_space(batches)));
+    for (uint64_t key = 0; key < LARGE_KEYS; key++) {
+        uint8_t room[STORE_KEY_SIZE_MAX];
+        struct store_row row = large_row(large_after(batches, key), room);
+        struct store_pin pin = {.handle = NULL};
+
+        assert_int_equal(store->get(store->context, STORE_OBJ, row.key, &pin),
+                         row.is_delete ? STATUS_MISSING : STATUS_OK);
+        assert_true(slice_equal(pin.value, row.value));
+        store->release(store->context, &pin);
+        blob_drop(&row.blob);
+    }
+}
+
 /* Reads from the history what had been said before the cut. */
 static void heard(const struct history *history, uint32_t cut, uint64_t *attempted, bool *acks)
 {
@@ -480,7 +563,7 @@ static void check(const struct history *history, const struct image *image, cons
     bool is_recovering, is_over = false;
     struct host_rocks *rocks;
     struct store store;
-    uint64_t attempted;
+    uint64_t attempted, recovered = 0;
     enum status status = host_rocks_open(&rocks, directory, &options, &is_recovering, detail);
 
     if (status != STATUS_OK)
@@ -501,8 +584,10 @@ static void check(const struct history *history, const struct image *image, cons
         assert_true(found > 0 || !acks[batch]);
         is_over |= found == 0;
         tally->acknowledged += acks[batch];
-        tally->recovered += found > 0;
+        recovered += found > 0;
     }
+    check_large(&store, directory, recovered);
+    tally->recovered += recovered;
     tally->attempted += attempted;
     tally->recovering += is_recovering;
     tally->images++;

@@ -36,7 +36,7 @@ static int site_compare_file(int root, const char *path, const json_t *stored, b
         code = cli_fail(CLI_FAILURE, NULL, "cannot read %s: %s", path, strerror(errno));
     else if (stored && about.st_size == cli_integer(stored, "size"))
         *is_same = cli_file_md5(fd, 0, (uint64_t)about.st_size, &md5) &&
-                   strcmp(MD5End(&md5, digest), cli_file_text(stored, "etag")) == 0;
+                   strcmp(cli_file_md5_text(&md5, digest), cli_file_text(stored, "etag")) == 0;
     if (fd >= 0)
         close(fd);
     return code;

@@ -105,6 +105,26 @@ static void jobs_bar(const json_t *job, bool is_terminal)
             is_terminal ? "\033[K" : "");
 }
 
+void cli_jobs_summary(const struct cli *cli)
+{
+    json_auto_t *json = cli_ask_peer(cli, "", "/v1/jobs");
+    json_t *job;
+    size_t at;
+
+    json_array_foreach (json_object_get(json, "jobs"), at, job) {
+        const json_t *eta = json_object_get(job, "eta_s");
+        char text[3][32];
+
+        if (!jobs_is_open(job))
+            continue;
+        cli_print("job         %s is %s: %s of %s", CLI_TEXT(job, "id"), cli_string(job, "state"),
+                  jobs_amount(job, "done", text[0]), jobs_amount(job, "total", text[1]));
+        if (json_is_integer(eta) && cli_has_text(job, "state", "running"))
+            cli_print(", about %s left", jobs_time(eta, text[2]));
+        putchar('\n');
+    }
+}
+
 /* Until nothing is left: on a terminal the lines are drawn over each second. */
 static int jobs_watch(struct cli *cli)
 {

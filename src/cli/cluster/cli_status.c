@@ -247,6 +247,7 @@ int cli_status(struct cli *cli)
         status_numbers(json);
         status_away(json);
         status_seeds(cli, json);
+        cli_jobs_summary(cli);
         status_warnings(json_object_get(json, "warnings"));
         status_warnings(certificates);
         putchar('\n');

@@ -3,8 +3,7 @@
 #ifndef GOSSAMER_CLI_FILE_H
 #define GOSSAMER_CLI_FILE_H
 
-#include <md5.h>
-
+#include "digest.h"
 #include "bounds.h"
 #include "cli_room.h"
 
@@ -110,6 +109,8 @@ int cli_file_save(struct file_client *client, const struct file_name *name, int 
                   const char *base, json_t **file);
 /* cli_file_md5 initializes `md5` and adds `size` bytes from the offset `at` of an open file. */
 bool cli_file_md5(int fd, uint64_t at, uint64_t size, MD5_CTX *md5);
+/* cli_file_md5_text finishes an MD5, and returns it in hexadecimal in `text`. */
+const char *cli_file_md5_text(MD5_CTX *md5, char text[FILE_MD5_SIZE]);
 /* cli_file_walk adds a member to `found` for everything below `root` except directories: its path,
  * and whether it is a regular file. */
 int cli_file_walk(int root, json_t *found);

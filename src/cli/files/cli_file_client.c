@@ -261,7 +261,7 @@ static CURLcode transfer_attempt(struct transfer *transfer, struct cli_request r
 /* Accounts for bytes that were read or written. Time spent on the local side is not a stall. */
 static void transfer_advance(struct transfer *transfer, const void *data, size_t size)
 {
-    MD5Update(&transfer->md5, data, size);
+    (void)MD5_Update(&transfer->md5, data, size);
     transfer->done += (int64_t)size;
     transfer->active_s = cli_now_s();
 }
@@ -277,7 +277,7 @@ static bool transfer_matches(struct transfer *transfer, const char *etag)
 {
     char md5[FILE_MD5_SIZE];
 
-    return strchr(etag, '-') || strcmp(MD5End(&transfer->md5, md5), etag) == 0;
+    return strchr(etag, '-') || strcmp(cli_file_md5_text(&transfer->md5, md5), etag) == 0;
 }
 
 /* --- uploads */
@@ -404,7 +404,7 @@ int cli_file_upload(struct file_client *client, const struct file_name *name, in
         if (transfer.done > 0 && lseek(fd, transfer.first, SEEK_SET) < 0)
             transfer.error = errno;
         transfer.done = 0;
-        MD5Init(&transfer.md5);
+        (void)MD5_Init(&transfer.md5);
         outcome = transfer_attempt(&transfer, request);
     } while (!transfer.error && !transfer.failure && (transfer.done == 0 || transfer.first >= 0) &&
              client_fails_over(client, outcome, transfer.reply.status, &failures));
@@ -498,7 +498,7 @@ int cli_file_download(struct file_client *client, const struct file_name *name, 
     int code;
 
     *file = NULL;
-    MD5Init(&transfer.md5);
+    (void)MD5_Init(&transfer.md5);
     for (;;) {
         outcome = transfer_attempt(&transfer, request);
         if (transfer.done > 0 && transfer.done == transfer.size)

@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/random.h>
+#include <sodium.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -124,17 +125,25 @@ bool cli_file_md5(int fd, uint64_t at, uint64_t size, MD5_CTX *md5)
 {
     uint8_t data[65536];
 
-    MD5Init(md5);
+    (void)MD5_Init(md5);
     while (size > 0) {
         ssize_t got = pread(fd, data, size < sizeof(data) ? size : sizeof(data), (off_t)at);
 
         if (got <= 0)
             return false;
-        MD5Update(md5, data, (size_t)got);
+        (void)MD5_Update(md5, data, (size_t)got);
         at += (uint64_t)got;
         size -= (uint64_t)got;
     }
     return true;
+}
+
+const char *cli_file_md5_text(MD5_CTX *md5, char text[FILE_MD5_SIZE])
+{
+    uint8_t digest[MD5_DIGEST_LENGTH];
+
+    (void)MD5_Final(digest, md5);
+    return sodium_bin2hex(text, FILE_MD5_SIZE, digest, sizeof(digest));
 }
 
 static int walk_fail(const char *path)

@@ -93,15 +93,15 @@ static bool sync_md5_of_parts(int fd, struct slice manifest, unsigned long parts
     (void)read_u8(&in);                   /* the format */
     (void)read_slice(&in, read_u16(&in)); /* the path */
     (void)read_slice(&in, read_u32(&in)); /* the attributes */
-    MD5Init(md5);
+    (void)MD5_Init(md5);
     for (uint64_t at = 0, size; parts-- > 0; at += size) {
         (void)read_slice(&in, 16); /* the id */
         size = read_u64(&in);
         (void)read_u32(&in); /* the size of a chunk */
         if (!cli_file_md5(fd, at, size, &part))
             return false;
-        MD5Final(digest, &part);
-        MD5Update(md5, digest, sizeof(digest));
+        (void)MD5_Final(digest, &part);
+        (void)MD5_Update(md5, digest, sizeof(digest));
     }
     return true;
 }
@@ -129,10 +129,12 @@ static bool sync_matches_key(struct file_client *client, const struct sync *sync
         is_read = is_read && sync_md5_of_parts(fd, buffer_slice(&reply.body),
                                                strtoul(strchr(etag, '-') + 1, NULL, 10), &md5);
     } else {
-        (void)MD5Data(reply.body.data, reply.body.size, remote);
+        (void)MD5_Init(&md5);
+        (void)MD5_Update(&md5, reply.body.data, reply.body.size);
+        (void)cli_file_md5_text(&md5, remote);
         is_read = is_read && cli_file_md5(fd, 0, size, &md5);
     }
-    return is_read && strcmp(MD5End(&md5, local), remote) == 0;
+    return is_read && strcmp(cli_file_md5_text(&md5, local), remote) == 0;
 }
 
 static bool sync_is_same(struct file_client *client, const struct sync *sync, int fd,
@@ -148,7 +150,8 @@ static bool sync_is_same(struct file_client *client, const struct sync *sync, in
         return false;
     if (strchr(etag, '-'))
         return sync_matches_key(client, sync, fd, file, (uint64_t)size);
-    return cli_file_md5(fd, 0, (uint64_t)size, &md5) && strcmp(MD5End(&md5, local), etag) == 0;
+    return cli_file_md5(fd, 0, (uint64_t)size, &md5) &&
+           strcmp(cli_file_md5_text(&md5, local), etag) == 0;
 }
 
 /* Returns whether the path, or a directory in it, is a symbolic link or a special file locally. */

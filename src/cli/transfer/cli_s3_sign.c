@@ -1,9 +1,9 @@
 /* cli_s3_sign.c: signs a request with AWS Signature Version 4. libcurl's own signer is not used,
  * because it cannot sign every key: 8.14 refuses paths with dot segments, and signs %2B in a query
  * as a space. */
+#include "digest.h"
 #include "cli_s3.h"
 
-#include <md5.h>
 #include <sodium.h>
 #include <stdlib.h>
 
@@ -31,10 +31,10 @@ static char *sign_md5(struct slice bytes, char text[MD5_TEXT_SIZE])
     uint8_t digest[MD5_DIGEST_LENGTH];
     MD5_CTX md5;
 
-    MD5Init(&md5);
+    (void)MD5_Init(&md5);
     if (bytes.size > 0)
-        MD5Update(&md5, bytes.data, bytes.size);
-    MD5Final(digest, &md5);
+        (void)MD5_Update(&md5, bytes.data, bytes.size);
+    (void)MD5_Final(digest, &md5);
     return sodium_bin2base64(text, MD5_TEXT_SIZE, digest, sizeof(digest),
                              sodium_base64_VARIANT_ORIGINAL);
 }

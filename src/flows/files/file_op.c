@@ -2,6 +2,7 @@
 #include "files_impl.h"
 
 #define CHUNK_SIZE (1u << 20)
+#define DIGEST_MIN (64u << 10)
 #define PART_MIN (5u << 20)
 #define LEASE_MS (30u * 60000u) /* the slowest permitted client needs 18 minutes per chunk */
 #define MULTIPART_MS (7u * 86400000u)
@@ -16,6 +17,7 @@ void file_flow_begin(struct file_flow *flow)
 
     config->chunk_size = config->chunk_size ? config->chunk_size : CHUNK_SIZE;
     config->part_min = config->part_min ? config->part_min : PART_MIN;
+    config->digest_min = config->digest_min ? config->digest_min : DIGEST_MIN;
     config->lease_ms = config->lease_ms ? config->lease_ms : LEASE_MS;
     config->multipart_ms = config->multipart_ms ? config->multipart_ms : MULTIPART_MS;
     config->grace_ms = config->grace_ms ? config->grace_ms : GRACE_MS;

@@ -6,10 +6,10 @@
  *
  * Another client may be making this version current while it is erased. That client's transaction
  * requires an unchanged fence, so it either fails or is seen by the second pass. */
-#include <md5.h>
 
 #include "field.h"
 #include "files_impl.h"
+#include "digest.h"
 
 #define PASSES_MAX 100u /* each further pass means that another client has succeeded */
 
@@ -29,9 +29,9 @@ struct slice fence_key(uint8_t *buffer, const struct file_flow *flow)
     uint8_t hash[FILE_MD5_SIZE];
     MD5_CTX md5;
 
-    MD5Init(&md5);
-    MD5Update(&md5, flow->path.data, flow->path.size);
-    MD5Final(hash, &md5);
+    (void)MD5_Init(&md5);
+    (void)MD5_Update(&md5, flow->path.data, flow->path.size);
+    (void)MD5_Final(hash, &md5);
     write_slice(&out, slice_text("f/"));
     write_slice(&out, flow->bucket);
     write_u8(&out, '/');

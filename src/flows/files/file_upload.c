@@ -1,9 +1,9 @@
 /* file_upload.c: multipart uploads. An open upload has a record, and each of its parts is a key of
  * FILES_NAMESPACE with a manifest. Completing it joins the extents of the parts, and copies no
  * content. The collector later deletes the parts, and the chunks of those that were not used. */
-#include <md5.h>
 
 #include "files_impl.h"
+#include "digest.h"
 
 #define RESTARTS_MAX 10u /* of a completion whose parts keep changing */
 
@@ -206,9 +206,9 @@ void file_upload_complete(struct file_write *write)
     file_write_begin(write);
     write->kind = WRITE_COMPLETE;
     write->info = (struct file_info){.parts = (uint16_t)write->part_count, .is_chunked = true};
-    MD5Init(&md5);
+    (void)MD5_Init(&md5);
     for (uint32_t i = 0; i < write->part_count; i++)
-        MD5Update(&md5, write->parts[i].md5, FILE_MD5_SIZE);
-    MD5Final(write->info.md5, &md5);
+        (void)MD5_Update(&md5, write->parts[i].md5, FILE_MD5_SIZE);
+    (void)MD5_Final(write->info.md5, &md5);
     file_upload_collect(write);
 }

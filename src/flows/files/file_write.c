@@ -6,13 +6,10 @@
  * The record covers a number of chunks, and is written before any of them. Renewing it fails once
  * the collector has closed it. A chunk has only one possible value, so its write may be repeated.
  */
-#include <md5.h>
 
 #include "files_impl.h"
 
 #define RESERVE_CHUNKS 32u /* the record covers at most this many that have not been written */
-
-_Static_assert(sizeof(MD5_CTX) <= sizeof(((struct file_write *)0)->md5), "the state of MD5");
 
 static bool write_next(struct file_write *write);
 
@@ -106,7 +103,7 @@ static bool write_chunk_stored(struct flow *flow, const struct result *result)
     if (result->expires_ms != 0)
         return file_finish(&write->base, FILE_HAS_TTL) || file_write_abandon(write);
     write->written++;
-    write->chunk.size = 0;
+    write->chunk.size = write->hashed = 0;
     return write_next(write);
 }
 
@@ -179,6 +176,27 @@ static bool write_next(struct file_write *write)
 
 /* --- content */
 
+static bool write_chunk_hashed(struct flow *flow, const struct result *result)
+{
+    struct file_write *write = (struct file_write *)flow;
+
+    return file_digest_take(write, result) ? write_flush(write) : file_write_fail(write, result);
+}
+
+static bool write_rest_hashed(struct flow *flow, const struct result *result)
+{
+    struct file_write *write = (struct file_write *)flow;
+
+    return file_digest_take(write, result) ? write_next(write) : file_write_fail(write, result);
+}
+
+bool file_write_digest(struct file_write *write)
+{
+    ensure(write->wants_content);
+    write->wants_content = !file_digest_chunk(write, write_rest_hashed);
+    return !write->wants_content;
+}
+
 void file_write_start(struct file_write *write)
 {
     file_write_begin(write);
@@ -188,7 +206,7 @@ void file_write_start(struct file_write *write)
     write->kind = WRITE_CONTENT;
     write->chunk.max = write->base.config.chunk_size;
     write->wants_content = true;
-    MD5Init((MD5_CTX *)write->md5);
+    file_digest_begin(write);
 }
 
 size_t file_write_feed(struct file_write *write, struct slice bytes)
@@ -210,23 +228,14 @@ size_t file_write_feed(struct file_write *write, struct slice bytes)
     }
     if (!buffer_append(&write->chunk, bytes.data, taken))
         ensure_unreachable();
-    if (taken > 0)
-        MD5Update((MD5_CTX *)write->md5, bytes.data, taken);
     write->info.size += taken;
     if (taken < bytes.size) {
         write->wants_content = false;
         write->info.is_chunked = true;
-        write_flush(write);
+        if (!file_digest_chunk(write, write_chunk_hashed))
+            write_flush(write);
     }
     return taken;
-}
-
-void file_write_md5(const struct file_write *write, uint8_t md5[FILE_MD5_SIZE])
-{
-    MD5_CTX state;
-
-    memcpy(&state, write->md5, sizeof state);
-    MD5Final(md5, &state);
 }
 
 void file_write_end(struct file_write *write)

@@ -171,4 +171,12 @@ struct slice fence_key(uint8_t *buffer, const struct file_flow *flow);
 /* file_upload_collect reads the upload and its parts, and then commits. */
 bool file_upload_collect(struct file_write *write);
 
+/* --- file_digest.c */
+
+void file_digest_begin(struct file_write *write);
+/* Hashes the rest of write->chunk. If it returns true, that takes an op, whose result goes to
+ * `step` and from there to file_digest_take. That returns false if the op has failed. */
+bool file_digest_chunk(struct file_write *write, flow_step *step);
+bool file_digest_take(struct file_write *write, const struct result *result);
+
 #endif

@@ -6,9 +6,19 @@
 
 #define BYTES_FIRST 4096u /* bytes of the first allocation for a page: many keys fit */
 
+static struct slice host_read_bound(uint8_t **at, struct slice bytes)
+{
+    if (bytes.size > 0)
+        memcpy(*at, bytes.data, bytes.size);
+    *at += bytes.size;
+    return slice_of(*at - bytes.size, bytes.size);
+}
+
 struct host_read *host_read_new(uint64_t read, bool is_point, const struct store_range *range)
 {
-    struct host_read *new = calloc(1, sizeof *new + range->from.size + range->until.size);
+    struct host_read *new =
+        calloc(1, sizeof *new + range->from.size + range->until.size + range->prefixes.size);
+    uint8_t *at;
 
     ensure(new != NULL);
     new->read = read;
@@ -17,12 +27,10 @@ struct host_read *host_read_new(uint64_t read, bool is_point, const struct store
     new->range = *range;
     if (range->rows_max == 0 || range->rows_max > SCAN_ROWS_MAX)
         new->range.rows_max = SCAN_ROWS_MAX;
-    if (range->from.size > 0)
-        memcpy(new->bounds, range->from.data, range->from.size);
-    if (range->until.size > 0)
-        memcpy(new->bounds + range->from.size, range->until.data, range->until.size);
-    new->range.from.data = new->bounds;
-    new->range.until.data = new->bounds + range->from.size;
+    at = new->bounds;
+    new->range.from = host_read_bound(&at, range->from);
+    new->range.until = host_read_bound(&at, range->until);
+    new->range.prefixes = host_read_bound(&at, range->prefixes);
     return new;
 }
 
@@ -97,16 +105,18 @@ static void host_read_settle(struct host_read *read)
     }
 }
 
-/* A value is copied once: whoever asked may keep the blob. */
+/* The value is returned in a blob, which the core may keep. */
 static enum status host_read_point(struct host_read *read, const struct store *store)
 {
     struct store_row row = {.family = read->range.family, .key = read->range.from};
     struct store_pin pin = {.handle = NULL};
-    enum status status = store->get(store->context, row.family, row.key, &pin);
+    enum status status = (read->range.is_brief && store->get_brief ? store->get_brief : store->get)(
+        store->context, row.family, row.key, &pin);
 
     if (status != STATUS_OK)
         return status;
-    row.blob = blob_copy(pin.value);
+    row.blob = pin.blob ? blob_take(pin.blob) : blob_copy(pin.value);
+    row.full_size = pin.full_size;
     row.value = blob_slice(row.blob);
     store->release(store->context, &pin);
     read->rows = malloc(sizeof row);

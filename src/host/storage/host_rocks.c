@@ -1,10 +1,9 @@
-/* host_rocks.c: five functions over RocksDB. Every batch carries the seal row, which counts batches
- * and is synced with them; what it says at the next opening is compared with the file `mark`. */
+/* host_rocks.c: the commits of the RocksDB engine, and its ports. Every batch carries the seal row,
+ * which counts batches. The next open compares that count with the file `mark`. */
 #include "host_rocks_impl.h"
 
-#include <sys/stat.h>
-
 #include "bytes.h"
+#include "ensure.h"
 #include "host_rocks_error.h"
 
 #define BATCH_KEEP_MAX (256u << 10) /* bytes */
@@ -18,170 +17,116 @@ enum status host_rocks_take_error(char *error)
     return status;
 }
 
+enum status host_rocks_take_damage(struct host_rocks *rocks, char *error)
+{
+    uint64_t table = host_rocks_error_table(error);
+    enum status status = host_rocks_take_error(error);
+
+    if (status == STATUS_CORRUPT) {
+        rocks->damaged_table = table;
+        rocks->is_damaged = true;
+    }
+    return status;
+}
+
 /* The library counts each comparison of two keys for whoever wants to know, a thread at a time;
  * that takes longer than the comparison. Each thread that comes here says that it does not. */
-static void host_rocks_count_nothing(void)
+void host_rocks_count_nothing(void)
 {
     rocksdb_set_perf_level(rocksdb_disable);
 }
 
-/* --- reading */
+/* --- writing */
 
-enum status host_rocks_get_by(struct host_rocks *rocks, rocksdb_readoptions_t *options,
-                              const struct store_row *row, struct store_pin *pin)
+static void rocks_put(struct host_rocks *rocks, unsigned family, struct slice key,
+                      struct slice value)
 {
-    char *error = NULL;
-    rocksdb_pinnableslice_t *found;
+    rocksdb_writebatch_put_cf(rocks->settings.batch, rocks->families[family],
+                              (const char *)key.data, key.size, (const char *)value.data,
+                              value.size);
+}
+
+static void rocks_raise_format(struct host_rocks *rocks, uint8_t format)
+{
+    rocks->format = format > rocks->format ? format : rocks->format;
+}
+
+/* Stores the body of a data row in a volume if it is large, and frees the previous one. `row` is
+ * changed to describe what RocksDB is to hold, and may get a blob that the caller must drop. */
+static enum status rocks_detach(struct host_rocks *rocks, struct store_row *row)
+{
+    struct slice body = SLICE_NONE;
+    struct blob *head = !row->is_delete && row->value.size >= STORE_BODY_MIN &&
+                                (row->may_use_volume || rocks->format >= STORE_FORMAT_VOLUMES)
+                            ? store_record_split(row->key, row->value, &body)
+                            : NULL;
+    struct host_extent extent;
+    uint32_t old_size;
     enum status status;
 
-    if (!rocks->db)
-        return STATUS_IO;
-    host_rocks_count_nothing();
-    found = rocksdb_get_pinned_cf(rocks->db, options, rocks->families[row->family],
-                                  (const char *)row->key.data, row->key.size, &error);
-    if (error) {
-        status = host_rocks_take_error(error);
-        if (status == STATUS_CORRUPT)
-            atomic_store(&rocks->is_damaged, true);
-        return status == STATUS_COLD || status == STATUS_CORRUPT ? status : STATUS_IO;
+    body = head && body.size >= STORE_BODY_MIN ? body : SLICE_NONE;
+    status = host_ledger_set(rocks, row->key, body, &extent, &old_size);
+    row->replaced -= old_size < row->replaced ? old_size : row->replaced;
+    if (status == STATUS_OK && body.size > 0) {
+        row->blob = host_stub_new(row->value, body, extent, blob_slice(head));
+        ensure(row->blob);
+        row->value = blob_slice(row->blob);
+        rocks_raise_format(rocks, STORE_FORMAT_VOLUMES);
     }
-    if (!found)
-        return STATUS_MISSING;
-    pin->handle = found;
-    pin->value.data = (const uint8_t *)rocksdb_pinnableslice_value(found, &pin->value.size);
-    return STATUS_OK;
-}
-
-static enum status host_rocks_get_cached(void *context, enum store_family family, struct slice key,
-                                         struct store_pin *pin)
-{
-    struct host_rocks *rocks = context;
-    struct store_row row = {.family = family, .key = key};
-    enum status status = host_rocks_get_by(rocks, rocks->settings.read_cached, &row, pin);
-
-    /* If the key may be in a file that is not open, RocksDB 7.8 reports an empty value. */
-    if (status != STATUS_OK || pin->value.size > 0)
-        return status;
-    host_rocks_release(rocks, pin);
-    return STATUS_COLD;
-}
-
-static enum status host_rocks_get_blocking(void *context, enum store_family family,
-                                           struct slice key, struct store_pin *pin)
-{
-    struct host_rocks *rocks = context;
-    struct store_row row = {.family = family, .key = key};
-
-    return host_rocks_get_by(rocks, rocks->settings.read_blocking, &row, pin);
-}
-
-static enum status host_rocks_get_passing(void *context, enum store_family family, struct slice key,
-                                          struct store_pin *pin)
-{
-    struct host_rocks *rocks = context;
-    struct store_row row = {.family = family, .key = key};
-
-    return host_rocks_get_by(rocks, rocks->settings.read_passing, &row, pin);
-}
-
-void host_rocks_release(void *context, struct store_pin *pin)
-{
-    (void)context;
-    if (pin->handle)
-        rocksdb_pinnableslice_destroy(pin->handle);
-    *pin = (struct store_pin){.handle = NULL};
-}
-
-static enum status host_rocks_walk(struct host_rocks *rocks, rocksdb_iterator_t *at,
-                                   const struct store_range *range, store_visit *visit,
-                                   void *visit_context)
-{
-    uint64_t bytes = 0;
-
-    for (uint32_t rows = 0;; rows++, rocksdb_iter_next(at)) {
-        struct store_row row = {.family = range->family};
-        char *error = NULL;
-        uint64_t size;
-
-        if (!rocksdb_iter_valid(at)) {
-            rocksdb_iter_get_error(at, &error);
-            if (!error)
-                return STATUS_END;
-            if (host_rocks_take_error(error) != STATUS_CORRUPT)
-                return STATUS_IO;
-            atomic_store(&rocks->is_damaged, true);
-            return STATUS_CORRUPT;
-        }
-        row.key.data = (const uint8_t *)rocksdb_iter_key(at, &row.key.size);
-        row.value.data = (const uint8_t *)rocksdb_iter_value(at, &row.value.size);
-        size = row.key.size + row.value.size;
-        if (rows == range->rows_max || (rows > 0 && bytes + size > range->bytes_max))
-            return STATUS_OK;
-        bytes += size;
-        if (!visit(visit_context, &row))
-            return STATUS_OK;
-    }
-}
-
-static enum status host_rocks_scan(void *context, const struct store_range *range,
-                                   store_visit *visit, void *visit_context)
-{
-    struct host_rocks *rocks = context;
-    rocksdb_readoptions_t *options;
-    rocksdb_iterator_t *at;
-    enum status status;
-
-    if (!rocks->db)
-        return STATUS_IO;
-    host_rocks_count_nothing();
-    options = rocksdb_readoptions_create();
-    rocksdb_readoptions_set_verify_checksums(options, 1);
-    if (range->is_passing)
-        rocksdb_readoptions_set_fill_cache(options, 0);
-    if (range->drops_caches)
-        rocks->reclaim.is_cache_drop_due = true;
-    if (range->until.size > 0)
-        rocksdb_readoptions_set_iterate_upper_bound(options, (const char *)range->until.data,
-                                                    range->until.size);
-    at = rocksdb_create_iterator_cf(rocks->db, options, rocks->families[range->family]);
-    rocksdb_iter_seek(at, (const char *)range->from.data, range->from.size);
-    status = host_rocks_walk(rocks, at, range, visit, visit_context);
-    rocksdb_iter_destroy(at);
-    rocksdb_readoptions_destroy(options);
+    blob_drop(&head);
     return status;
 }
 
-/* --- writing */
-
-static rocksdb_writebatch_t *host_rocks_batch(struct host_rocks *rocks,
-                                              const struct store_row *rows, uint32_t count)
+enum status host_rocks_add(struct host_rocks *rocks, struct store_row row)
 {
-    rocksdb_writebatch_t *batch = rocks->settings.batch;
+    enum status status = STATUS_OK;
+
+    row.blob = NULL;
+    if (row.family == STORE_OBJ)
+        status = rocks_detach(rocks, &row);
+    if (row.family == STORE_SYS && slice_equal(row.key, slice_text(STORE_TOGETHER_KEY)))
+        rocks_raise_format(rocks, STORE_FORMAT_TOGETHER);
+    if (row.family == STORE_SYS && slice_equal(row.key, slice_text(STORE_RESIZED_KEY)))
+        rocks_raise_format(rocks, STORE_FORMAT_RESIZED);
+    if (row.is_delete && row.family == STORE_JOURNAL)
+        rocksdb_writebatch_delete_range_cf(rocks->settings.batch, rocks->families[row.family], "",
+                                           0, (const char *)row.key.data, row.key.size);
+    if (row.is_delete)
+        rocksdb_writebatch_delete_cf(rocks->settings.batch, rocks->families[row.family],
+                                     (const char *)row.key.data, row.key.size);
+    else
+        rocks_put(rocks, row.family, row.key, row.value);
+    host_rocks_reclaim_count(rocks, &row);
+    blob_drop(&row.blob);
+    return status;
+}
+
+/* Builds a batch, and syncs the bodies to which it points. Its entries of the journal become one
+ * row, because each row costs an insertion into a memtable. */
+static enum status host_rocks_batch(struct host_rocks *rocks, const struct store_row *rows,
+                                    uint32_t count)
+{
+    buffer_auto journal = {.max = SIZE_MAX / 2};
+    struct slice journal_key = SLICE_NONE;
+    enum status status = STATUS_OK;
     uint8_t seal[SEAL_SIZE];
 
-    rocksdb_writebatch_clear(batch);
-    for (uint32_t i = 0; i < count; i++) {
-        rocksdb_column_family_handle_t *family = rocks->families[rows[i].family];
-        const char *key = (const char *)rows[i].key.data;
-
-        if (rows[i].family == STORE_SYS && slice_equal(rows[i].key, slice_text(STORE_TOGETHER_KEY)))
-            rocks->format = STORE_FORMAT_TOGETHER;
-        if (rows[i].family == STORE_SYS &&
-            slice_equal(rows[i].key, slice_text(STORE_RESIZED_KEY)) &&
-            rocks->format < STORE_FORMAT_RESIZED)
-            rocks->format = STORE_FORMAT_RESIZED;
-        if (rows[i].is_delete)
-            rocksdb_writebatch_delete_cf(batch, family, key, rows[i].key.size);
+    rocksdb_writebatch_clear(rocks->settings.batch);
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
+        if (rows[i].family != STORE_JOURNAL || rows[i].is_delete)
+            status = host_rocks_add(rocks, rows[i]);
+        else if (buffer_append(&journal, rows[i].value.data, rows[i].value.size))
+            journal_key = rows[i].key;
         else
-            rocksdb_writebatch_put_cf(batch, family, key, rows[i].key.size,
-                                      (const char *)rows[i].value.data, rows[i].value.size);
+            status = STATUS_MEMORY;
     }
-    host_rocks_reclaim_count(rocks, rows, count, batch);
+    if (journal_key.size > 0)
+        rocks_put(rocks, STORE_JOURNAL, journal_key, buffer_slice(&journal));
+    host_rocks_reclaim_save(rocks);
     bytes_store_u64(seal, rocks->mark.commit + 1);
     seal[SEAL_SIZE - 1] = rocks->format ? rocks->format : STORE_FORMAT;
-    rocksdb_writebatch_put_cf(batch, rocks->families[FAMILY_DEFAULT], SEAL_KEY, sizeof SEAL_KEY - 1,
-                              (const char *)seal, sizeof seal);
-    return batch;
+    rocks_put(rocks, FAMILY_DEFAULT, slice_text(SEAL_KEY), slice_of(seal, sizeof seal));
+    return status == STATUS_OK ? host_ledger_prepare(rocks) : status;
 }
 
 /* The memory of a batch serves the next one: the library would double it from nothing, and copy all
@@ -203,45 +148,28 @@ static void host_rocks_batch_done(struct host_rocks *rocks)
 static enum status host_rocks_apply(void *context, const struct store_row *rows, uint32_t count)
 {
     struct host_rocks *rocks = context;
-    rocksdb_writebatch_t *batch;
+    enum status status;
     char *error = NULL;
 
     if (!rocks->db || atomic_load(&rocks->is_failed))
         return STATUS_UNKNOWN_OUTCOME;
     host_rocks_count_nothing();
-    batch = host_rocks_batch(rocks, rows, count);
-    rocksdb_write(rocks->db, rocks->settings.write, batch, &error);
+    status = host_rocks_batch(rocks, rows, count);
+    if (status == STATUS_OK)
+        rocksdb_write(rocks->db, rocks->settings.write, rocks->settings.batch, &error);
     host_rocks_batch_done(rocks);
-    if (error) {
-        /* Measured: a batch whose sync failed was there after reopening. So nobody knows. */
-        if (host_rocks_take_error(error) == STATUS_CORRUPT) /* a compaction met a hole */
-            atomic_store(&rocks->is_damaged, true);
+    if (error) /* a compaction may have met a corrupt block */
+        (void)host_rocks_take_damage(rocks, error);
+    if (error || status != STATUS_OK) {
+        /* A batch whose sync has failed can still be there after reopening. */
         atomic_store(&rocks->is_failed, true);
         return STATUS_UNKNOWN_OUTCOME;
     }
+    host_ledger_committed(rocks);
     rocks->mark.commit++;
     rocks->mark.has_lost_commits &= atomic_load(&rocks->is_recovering);
     host_rocks_mark(rocks, false);
     return STATUS_OK;
-}
-
-static enum status host_rocks_checkpoint(void *context, const char *directory)
-{
-    struct host_rocks *rocks = context;
-    rocksdb_checkpoint_t *checkpoint;
-    char *error = NULL;
-
-    if (!rocks->db)
-        return STATUS_IO;
-    checkpoint = rocksdb_checkpoint_object_create(rocks->db, &error);
-    if (!error) {
-        rocksdb_checkpoint_create(checkpoint, directory, 0, &error);
-        rocksdb_checkpoint_object_destroy(checkpoint);
-    }
-    if (!error)
-        return chmod(directory, S_IRWXU) == 0 ? STATUS_OK : STATUS_IO;
-    rocksdb_free(error);
-    return STATUS_IO;
 }
 
 uint64_t host_rocks_memory(struct host_rocks *rocks)
@@ -272,7 +200,6 @@ struct store host_rocks_ports(struct host_rocks *rocks)
         .release = host_rocks_release,
         .apply = host_rocks_apply,
         .scan = host_rocks_scan,
-        .checkpoint = host_rocks_checkpoint,
         .context = rocks,
     };
 }
@@ -281,7 +208,8 @@ struct store host_rocks_ports_blocking(struct host_rocks *rocks)
 {
     struct store store = host_rocks_ports(rocks);
 
-    store.get = host_rocks_get_blocking;
+    store.get = host_rocks_get;
+    store.get_brief = host_rocks_get_brief;
     store.get_passing = host_rocks_get_passing;
     return store;
 }

@@ -13,6 +13,7 @@ struct host_rocks_options {
     uint64_t min_free;         /* bytes; storage.min_free. 0: no thread reclaims space */
     bool is_compressed;        /* zstd in the lower levels */
     bool may_refill;           /* false: a store that cannot be opened is refused, not set aside */
+    uint32_t volume_size;      /* bytes after which a new volume begins; 0: 1 GiB */
     uint32_t mark_interval_ms; /* the mark is replaced at most once in this time; 0: every commit */
 };
 
@@ -43,7 +44,7 @@ uint64_t host_rocks_row_cache(const struct host_rocks *rocks);
 /* host_rocks_memory returns the bytes that the memtables and the cache use now. */
 uint64_t host_rocks_memory(struct host_rocks *rocks);
 
-/* host_rocks_ports fills the five functions for the loop: get never touches the disk (COLD). */
+/* host_rocks_ports fills in the functions for the loop: get never touches the disk (COLD). */
 struct store host_rocks_ports(struct host_rocks *rocks);
 /* host_rocks_ports_blocking is the same for threads that may wait: get reads the disk. apply is for
  * one thread only. */

@@ -1,7 +1,7 @@
 /* host_rocks_blobs.c: a large value that was replaced stays in its blob file until all values in
  * there are, or until those still wanted are copied to a new file. The library would copy a quarter
  * of all files at each compaction, garbage or not, and so write 15 bytes for each that came into a
- * store of 2 GB (docs/internals/storage.md#large-values). Here it copies only when the reclaim
+ * store of 2 GB (docs/internals/storage.md#blob-files). Here it copies only when the reclaim
  * thread asks for it. */
 #include <dirent.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "host_rocks_error.h"
 
-#include <stddef.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "types.h"
@@ -48,4 +48,20 @@ enum status host_rocks_error(const char *text)
         if (strncmp(text, row->prefix, strlen(row->prefix)) == 0 && strstr(text, row->inside))
             return row->status;
     return STATUS_IO;
+}
+
+bool host_rocks_error_is_of_value(const char *text)
+{
+    return host_rocks_error(text) == STATUS_CORRUPT &&
+           (strstr(text, "Blob CRC mismatch") || strstr(text, "decoding blob record") ||
+            strstr(text, "mismatch when reading blob"));
+}
+
+uint64_t host_rocks_error_table(const char *text)
+{
+    const char *name = strstr(text, ".sst");
+
+    while (name && name > text && name[-1] >= '0' && name[-1] <= '9')
+        name--;
+    return name ? strtoull(name, NULL, 10) : 0;
 }

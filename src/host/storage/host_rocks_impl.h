@@ -2,13 +2,16 @@
 #ifndef GOSSAMER_HOST_ROCKS_IMPL_H
 #define GOSSAMER_HOST_ROCKS_IMPL_H
 
+#include <dirent.h>
 #include <pthread.h>
 #include <rocksdb/c.h>
 #include <stdatomic.h>
 
 #include "host_mark.h"
+#include "host_punch.h"
 #include "host_rocks.h"
 #include "host_rocks_options.h"
+#include "map.h"
 
 #define FAMILY_DEFAULT STORE_FAMILY_COUNT /* the library's own; it holds the seal row alone */
 #define FAMILIES (STORE_FAMILY_COUNT + 1)
@@ -33,11 +36,23 @@ struct host_reclaim {
     struct host_rocks_sizes sizes; /* reclaim thread: those that RocksDB has */
     _Atomic uint64_t row_cache;    /* the latest result of host_rocks_row_cache_size */
     atomic_bool is_cache_drop_due; /* a scan had `drops_caches` */
+    DIR *uncaching; /* reclaim thread: the files whose cached pages are left to drop */
     atomic_bool is_stopped;
     bool is_running;
     pthread_t thread;
     pthread_mutex_t lock; /* for `wake` */
     pthread_cond_t wake;
+};
+
+struct host_ledger {
+    struct buffer volumes; /* of struct ledger_volume, the newest last */
+    _Atomic uint64_t used; /* bytes of all volumes */
+    uint64_t last_freed;   /* the number of the latest list of extents to be freed */
+    struct host_volume_writer writer;
+    struct host_punch punch;
+    /* Of the batch that is being built: */
+    struct map changed;  /* row key -> struct ledger_body */
+    struct buffer freed; /* encoded extents */
 };
 
 struct host_rocks {
@@ -53,6 +68,8 @@ struct host_rocks {
     bool has_lost_commits;          /* the last open found that committed rows are missing */
     bool may_trim_log;              /* SYNCED covers the log that the last open found */
     struct host_reclaim reclaim;
+    struct host_ledger ledger;
+    unsigned misses, unprobed; /* event loop: see host_rocks_get_cached */
     struct host_mark mark;     /* as of the last commit */
     uint64_t mark_written_ms;  /* monotonic time of the last replacement */
     int synced_fd;             /* owned; the file SYNCED of host_mark.h, or -1 */
@@ -61,16 +78,17 @@ struct host_rocks {
     atomic_bool is_recovering; /* goes into the mark */
     atomic_bool is_mark_due;   /* what goes into the mark has changed: the next commit writes it */
     atomic_bool is_damaged;    /* the library refused what it read: reopening copies the rest */
-    atomic_bool is_failed;     /* a write failed: nothing is written until reopened */
+    _Atomic uint64_t damaged_table; /* the number of the SST file with that damage; 0: unknown */
+    atomic_bool is_failed;          /* a write failed: nothing is written until reopened */
 };
 
 /* host_rocks_take_error classifies an error text of the library and frees it. */
 enum status host_rocks_take_error(char *error);
-/* host_rocks_get_by reads row->key of row->family into a pin. OK, MISSING, COLD, CORRUPT, IO. */
-enum status host_rocks_get_by(struct host_rocks *rocks, rocksdb_readoptions_t *options,
-                              const struct store_row *row, struct store_pin *pin) MUST_USE;
-/* host_rocks_release is the engine's release. */
-void host_rocks_release(void *context, struct store_pin *pin);
+/* host_rocks_take_damage does the same, and notes damage for the next open. */
+enum status host_rocks_take_damage(struct host_rocks *rocks, char *error);
+void host_rocks_count_nothing(void);
+/* Adds a row to settings.batch. OK, or why its body could not be stored. */
+enum status host_rocks_add(struct host_rocks *rocks, struct store_row row) MUST_USE;
 /* host_rocks_families names the column families. */
 extern const char *const host_rocks_families[FAMILIES];
 /* host_rocks_salvage copies what can be read of the store at `aside` into the one that is open and
@@ -78,8 +96,61 @@ extern const char *const host_rocks_families[FAMILIES];
  */
 enum status host_rocks_salvage(struct host_rocks *rocks, const char *aside,
                                uint64_t *rows) MUST_USE;
+/* host_rocks_mend removes the damaged SST file `table` from the open store, and keeps the readable
+ * rows of its range. OK; UNSUPPORTED: the file cannot be removed by itself; CORRUPT; IO. */
+enum status host_rocks_mend(struct host_rocks *rocks, uint64_t table, uint64_t *rows) MUST_USE;
+/* Frees the bodies whose rows have been lost that way. After an error, they stay. */
+void host_rocks_free_orphans(struct host_rocks *rocks);
 /* Records the last commit in SYNCED, and in `mark` if that is due or `is_now`. */
 void host_rocks_mark(struct host_rocks *rocks, bool is_now);
+
+/* --- host_rocks_read.c */
+
+/* host_rocks_get_by reads the value that RocksDB holds for row->key of row->family, which may be a
+ * stub. A damaged value is empty. OK, MISSING, COLD, CORRUPT, IO. */
+enum status host_rocks_get_by(struct host_rocks *rocks, rocksdb_readoptions_t *options,
+                              const struct store_row *row, struct store_pin *pin) MUST_USE;
+/* The functions of struct store. The first one is for the event loop. */
+typedef enum status host_rocks_getter(void *context, enum store_family family, struct slice key,
+                                      struct store_pin *pin);
+host_rocks_getter host_rocks_get_cached, host_rocks_get, host_rocks_get_passing,
+    host_rocks_get_brief;
+void host_rocks_release(void *context, struct store_pin *pin);
+enum status host_rocks_scan(void *context, const struct store_range *range, store_visit *visit,
+                            void *visit_context);
+
+/* --- host_rocks_stub.c: what RocksDB holds of a record whose body is in a volume */
+
+struct host_stub {
+    struct host_extent extent;
+    struct slice before, after; /* the rest of the record */
+    struct slice head;
+    uint32_t size; /* of the record */
+};
+
+/* `body` is a part of `record`. NULL: no memory. */
+struct blob *host_stub_new(struct slice record, struct slice body, struct host_extent extent,
+                           struct slice head);
+/* Returns false if a value is not a stub. */
+bool host_stub_decode(struct slice value, struct host_stub *stub);
+/* Returns the record, with the body from a volume in `directory`. NULL: it cannot be read now. */
+struct blob *host_stub_load(const char *directory, const struct host_stub *stub);
+
+/* --- host_rocks_ledger.c: which extents of the volumes are in use */
+
+/* Reads the ledger, and sets has_lost_commits if a volume is missing or too short. host_ledger_tidy
+ * then makes the files match the ledger, so the loss must be recorded before. OK, CORRUPT, MEMORY,
+ * or the status of an I/O error. */
+enum status host_ledger_open(struct host_rocks *rocks, char *detail) MUST_USE;
+enum status host_ledger_tidy(struct host_rocks *rocks, char *detail) MUST_USE;
+void host_ledger_close(struct host_rocks *rocks);
+/* Gives a row a body, or none, with settings.batch. `old_size` is that of the body that it had. */
+enum status host_ledger_set(struct host_rocks *rocks, struct slice row_key, struct slice body,
+                            struct host_extent *extent, uint32_t *old_size) MUST_USE;
+/* The first is called before a batch is written, and syncs its bodies. The second is called when
+ * the batch is durable. After any error, the ledger must be opened again. */
+enum status host_ledger_prepare(struct host_rocks *rocks) MUST_USE;
+void host_ledger_committed(struct host_rocks *rocks);
 
 /* --- host_rocks_reclaim.c: the thread that returns the space of deleted rows to the file system */
 
@@ -97,10 +168,10 @@ bool host_rocks_reclaim_is_due(const struct host_reclaim_state *state);
 enum status host_rocks_reclaim_start(struct host_rocks *rocks) MUST_USE;
 /* host_rocks_reclaim_stop cancels a running pass and joins the thread, if there is one. */
 void host_rocks_reclaim_stop(struct host_rocks *rocks);
-/* host_rocks_reclaim_count counts what `rows` make obsolete, and adds the count to their batch so
- * that it survives a restart. For the commit thread. */
-void host_rocks_reclaim_count(struct host_rocks *rocks, const struct store_row *rows,
-                              uint32_t count, rocksdb_writebatch_t *batch);
+/* host_rocks_reclaim_count counts what a row makes obsolete. host_rocks_reclaim_save adds the total
+ * to settings.batch, so that it survives a restart. Both are for the commit thread. */
+void host_rocks_reclaim_count(struct host_rocks *rocks, const struct store_row *row);
+void host_rocks_reclaim_save(struct host_rocks *rocks);
 /* host_rocks_reclaim_pass compacts the store and returns when that is done. It does nothing if the
  * disk has no space for it. */
 void host_rocks_reclaim_pass(struct host_rocks *rocks);

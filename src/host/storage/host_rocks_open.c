@@ -27,8 +27,8 @@
 #define ROCKS_MAGIC 0x726f636bu
 
 const char *const host_rocks_families[FAMILIES] = {
-    [STORE_OBJ] = "obj",   [STORE_ELEM] = "elem",     [STORE_IDX] = "idx",
-    [STORE_HINT] = "hint", [STORE_TERM] = "due",      [STORE_TRIE] = "trie",
+    [STORE_OBJ] = "obj",   [STORE_LEDGER] = "elem",   [STORE_IDX] = "idx",
+    [STORE_HINT] = "hint", [STORE_TERM] = "due",      [STORE_JOURNAL] = "trie",
     [STORE_SYS] = "sys",   [STORE_STRONG] = "strong", [FAMILY_DEFAULT] = "default",
 };
 
@@ -122,7 +122,7 @@ static enum status host_rocks_try(struct host_rocks *rocks, enum host_rocks_mode
     }
     host_rocks_settings_mode(&rocks->settings, mode, is_new);
     for (unsigned i = 0; i < FAMILIES; i++)
-        options[i] = i == STORE_OBJ ? rocks->settings.objects : rocks->settings.plain;
+        options[i] = host_rocks_settings_of(&rocks->settings, i);
     rocks->db = rocksdb_open_column_families(rocks->settings.plain, rocks->database, FAMILIES,
                                              host_rocks_families, options, rocks->families, &error);
     if (!error)
@@ -254,7 +254,7 @@ static enum status host_rocks_read_seal(struct host_rocks *rocks, uint64_t *comm
     if (status != STATUS_OK)
         return status;
     format = pin.value.size == SEAL_SIZE ? pin.value.data[SEAL_SIZE - 1] : 0;
-    if (format >= STORE_FORMAT && format <= STORE_FORMAT_TOGETHER) {
+    if (format >= STORE_FORMAT && format <= STORE_FORMAT_VOLUMES) {
         rocks->format = format > rocks->format ? (uint8_t)format : rocks->format;
         *commit = bytes_load_u64(pin.value.data);
     } else {
@@ -270,6 +270,7 @@ static void host_rocks_shut(struct host_rocks *rocks)
     if (!rocks->db)
         return;
     host_rocks_reclaim_stop(rocks);
+    host_ledger_close(rocks);
     for (unsigned i = 0; i < FAMILIES; i++)
         rocksdb_column_family_handle_destroy(rocks->families[i]);
     rocksdb_close(rocks->db);
@@ -286,8 +287,13 @@ static enum status host_rocks_rebuild(struct host_rocks *rocks, const char *dama
     uint64_t commit, rows = 0;
     enum status status = host_rocks_read_seal(rocks, &commit);
 
-    if (status == STATUS_MISSING)
-        status = host_rocks_salvage(rocks, damaged, &rows);
+    if (status == STATUS_MISSING) {
+        status = host_ledger_open(rocks, detail) == STATUS_OK &&
+                         host_ledger_tidy(rocks, detail) == STATUS_OK
+                     ? host_rocks_salvage(rocks, damaged, &rows)
+                     : STATUS_IO;
+        host_ledger_close(rocks);
+    }
     if (status == STATUS_IO)
         return host_fail(
             STATUS_IO, detail,
@@ -303,8 +309,32 @@ static enum status host_rocks_rebuild(struct host_rocks *rocks, const char *dama
     return status;
 }
 
-/* Opens the store, and replaces it if a block was unreadable. The damaged store is db.salvaging
- * until its rows are copied, so that the next start repeats an interrupted copy. */
+/* Removes the damaged file from the store. Returns false if the store has to be replaced. */
+static bool host_rocks_open_mended(struct host_rocks *rocks, char *detail)
+{
+    uint64_t table = atomic_exchange(&rocks->damaged_table, 0), rows = 0;
+    bool is_mended;
+
+    rocks->mark.has_lost_commits = true;
+    if (table == 0 || host_rocks_mark_recovery(rocks, detail) != STATUS_OK)
+        return false;
+    is_mended = host_rocks_settings_mend(&rocks->settings, true) == STATUS_OK &&
+                host_rocks_try_undamaged(rocks, detail) == STATUS_OK &&
+                host_rocks_mend(rocks, table, &rows) == STATUS_OK;
+    is_mended &= host_rocks_settings_mend(&rocks->settings, false) == STATUS_OK;
+    host_rocks_shut(rocks);
+    if (!is_mended || host_rocks_try_undamaged(rocks, detail) != STATUS_OK)
+        return false;
+    rocks->is_damaged = false;
+    snprintf(detail, HOST_DETAIL_SIZE,
+             "a block of %.500s/%06llu.sst cannot be read; the file has been removed, and the %llu "
+             "readable rows of its range were written again",
+             rocks->database, (unsigned long long)table, (unsigned long long)rows);
+    return true;
+}
+
+/* Opens the store, and repairs or replaces it if a block was unreadable. The damaged store is
+ * db.salvaging until its rows are copied, so that the next start repeats an interrupted copy. */
 static enum status host_rocks_open_intact(struct host_rocks *rocks, bool *is_recovering,
                                           char *detail)
 {
@@ -317,6 +347,10 @@ static enum status host_rocks_open_intact(struct host_rocks *rocks, bool *is_rec
         status = host_rocks_may_replace(rocks, detail);
         if (status != STATUS_OK)
             return status;
+        if (host_rocks_open_mended(rocks, detail)) {
+            *is_recovering = true;
+            return STATUS_OK;
+        }
         if (rename(rocks->database, damaged) != 0)
             return host_explain(host_file_status(errno), rocks->database, "cannot move", detail);
         atomic_store(&rocks->is_damaged, false);
@@ -353,6 +387,9 @@ static enum status host_rocks_verify(struct host_rocks *rocks, struct host_mark 
         return host_explain(status, rocks->database, "cannot read the last commit in", detail);
     rocks->has_lost_commits |= status == STATUS_CORRUPT || rocks->mark.has_lost_commits ||
                                host_mark_is_ahead(&rocks->mark, found);
+    status = host_ledger_open(rocks, detail);
+    if (status != STATUS_OK)
+        return status;
     if (!*is_recovering && (rocks->has_lost_commits || rocks->mark.is_recovering)) {
         snprintf(detail, HOST_DETAIL_SIZE,
                  "the store in %.500s is older than its last recorded commit: rows may be missing",
@@ -376,7 +413,8 @@ static enum status host_rocks_start_marks(struct host_rocks *rocks, uint64_t com
                                : host_explain(status, rocks->database, "cannot write in", detail);
 }
 
-static enum status host_rocks_start(struct host_rocks *rocks, bool *is_recovering, char *detail)
+static enum status host_rocks_start_once(struct host_rocks *rocks, bool *is_recovering,
+                                         char *detail)
 {
     struct host_mark found = {.commit = 0};
     enum status status;
@@ -391,7 +429,11 @@ static enum status host_rocks_start(struct host_rocks *rocks, bool *is_recoverin
     atomic_store(&rocks->is_recovering, *is_recovering);
     if (status == STATUS_OK)
         status = host_rocks_start_marks(rocks, found.commit, detail);
+    if (status == STATUS_OK)
+        status = host_ledger_tidy(rocks, detail);
     atomic_store(&rocks->is_failed, status != STATUS_OK);
+    if (status == STATUS_OK && rocks->has_lost_commits)
+        host_rocks_free_orphans(rocks);
     if (status == STATUS_OK && host_rocks_reclaim_start(rocks) != STATUS_OK) {
         snprintf(detail, HOST_DETAIL_SIZE, "cannot start the storage threads");
         status = STATUS_MEMORY;
@@ -399,6 +441,17 @@ static enum status host_rocks_start(struct host_rocks *rocks, bool *is_recoverin
     if (status != STATUS_OK)
         host_rocks_shut(rocks);
     return status;
+}
+
+/* The ledger is read during the open, so damage to it is found here and not by the core. */
+static enum status host_rocks_start(struct host_rocks *rocks, bool *is_recovering, char *detail)
+{
+    bool was_damaged = rocks->is_damaged;
+    enum status status = host_rocks_start_once(rocks, is_recovering, detail);
+
+    return status == STATUS_CORRUPT && rocks->is_damaged && !was_damaged
+               ? host_rocks_start_once(rocks, is_recovering, detail)
+               : status;
 }
 
 /* --- life */

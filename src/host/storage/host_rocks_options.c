@@ -7,6 +7,7 @@
 #include "bytes.h"
 #include "ensure.h"
 #include "os/host_files.h"
+#include "store.h"
 
 #define INFO_LOG_FATAL 4
 #define READ_TIER_CACHE 1
@@ -40,6 +41,7 @@
  * begins there to look for the place of the next: 12,000 instructions a row instead of 16,000, and
  * still few places. With two bytes they are so many that it costs more. No setter either. */
 #define NEAR_LAST "memtable_insert_with_hint_prefix_extractor=rocksdb.FixedPrefix.1"
+#define NEAR_LAST_OFF "memtable_insert_with_hint_prefix_extractor=nullptr"
 
 /* OBJ keys in the order of their bytes, which is the library's own and keeps its name. Debian's
  * build compares keys 60 times to put a row into the memtable; nearly always the first eight bytes
@@ -223,6 +225,7 @@ enum status host_rocks_settings_init(struct host_rocks_settings *settings,
         .cache = rocks_cache_new(budget.cache_size),
         .plain = rocksdb_options_create(),
         .objects = rocksdb_options_create(),
+        .ledger = rocksdb_options_create(),
         .read_cached = rocksdb_readoptions_create(),
         .read_blocking = rocksdb_readoptions_create(),
         .read_passing = rocksdb_readoptions_create(),
@@ -234,12 +237,15 @@ enum status host_rocks_settings_init(struct host_rocks_settings *settings,
     rocks_pools_prepare();
     host_rocks_set_common(settings, settings->plain, is_compressed);
     host_rocks_set_common(settings, settings->objects, is_compressed);
+    host_rocks_set_common(settings, settings->ledger, is_compressed);
     host_rocks_set_blobs(settings, settings->objects);
     /* Point reads of the other families nearly always find their key. */
     rocksdb_options_set_optimize_filters_for_hits(settings->plain, 1);
     rocksdb_options_set_max_total_wal_size(settings->plain, WAL_MEMTABLES * memtable);
     rocksdb_options_set_memtable_prefix_bloom_size_ratio(settings->objects, MEMTABLE_FILTER_SHARE);
     rocksdb_options_set_memtable_whole_key_filtering(settings->objects, 1);
+    rocksdb_options_set_memtable_prefix_bloom_size_ratio(settings->ledger, MEMTABLE_FILTER_SHARE);
+    rocksdb_options_set_memtable_whole_key_filtering(settings->ledger, 1);
     rocksdb_options_set_comparator(settings->objects, settings->order);
     rocksdb_readoptions_set_verify_checksums(settings->read_cached, 1);
     rocksdb_readoptions_set_read_tier(settings->read_cached, READ_TIER_CACHE);
@@ -252,6 +258,7 @@ enum status host_rocks_settings_init(struct host_rocks_settings *settings,
     rocksdb_writeoptions_set_sync(settings->write, 1);
     if (host_rocks_set_text(settings->objects, NEAR_LAST) != STATUS_OK ||
         host_rocks_set_sizes(settings->objects, 1) != STATUS_OK ||
+        host_rocks_set_sizes(settings->ledger, HOST_MEMTABLE_PART) != STATUS_OK ||
         host_rocks_set_sizes(settings->plain, HOST_MEMTABLE_PART) != STATUS_OK)
         return STATUS_UNSUPPORTED;
     return host_rocks_set_text(settings->plain, TRACK_WALS_ON);
@@ -264,6 +271,7 @@ void host_rocks_settings_close(struct host_rocks_settings *settings)
     rocksdb_readoptions_destroy(settings->read_passing);
     rocksdb_readoptions_destroy(settings->read_blocking);
     rocksdb_readoptions_destroy(settings->read_cached);
+    rocksdb_options_destroy(settings->ledger);
     rocksdb_options_destroy(settings->objects);
     rocksdb_options_destroy(settings->plain);
     rocksdb_comparator_destroy(settings->order);
@@ -283,4 +291,19 @@ void host_rocks_settings_mode(struct host_rocks_settings *settings, enum host_ro
      * for a new one. */
     rocksdb_options_set_create_if_missing(settings->plain, is_new);
     rocksdb_options_set_create_missing_column_families(settings->plain, is_new);
+}
+
+/* RocksDB 7.8 corrupts its memtable if a range is deleted while it keeps insertion hints. */
+enum status host_rocks_settings_mend(struct host_rocks_settings *settings, bool is_on)
+{
+    rocksdb_options_set_disable_auto_compactions(settings->objects, is_on);
+    return host_rocks_set_text(settings->objects, is_on ? NEAR_LAST_OFF : NEAR_LAST);
+}
+
+const rocksdb_options_t *host_rocks_settings_of(const struct host_rocks_settings *settings,
+                                                unsigned family)
+{
+    return family == STORE_OBJ      ? settings->objects
+           : family == STORE_LEDGER ? settings->ledger
+                                    : settings->plain;
 }

@@ -13,8 +13,9 @@ enum host_rocks_mode { HOST_ROCKS_ABSOLUTE = 1, HOST_ROCKS_POINT_IN_TIME = 2 };
 
 struct host_rocks_settings {
     rocksdb_cache_t *cache;   /* owned; blocks and blobs, outlives a reopening so that pins stay */
-    rocksdb_options_t *plain; /* owned; the database and every family but obj */
+    rocksdb_options_t *plain; /* owned; the database and the other families */
     rocksdb_options_t *objects;           /* owned; obj: large values in blob files */
+    rocksdb_options_t *ledger;            /* owned; most keys that are looked up are absent */
     rocksdb_readoptions_t *read_cached;   /* owned; never touches the disk */
     rocksdb_readoptions_t *read_blocking; /* owned */
     rocksdb_readoptions_t *read_passing;  /* owned; blocking, and does not fill the cache */
@@ -33,5 +34,10 @@ void host_rocks_settings_close(struct host_rocks_settings *settings);
  * database is created. */
 void host_rocks_settings_mode(struct host_rocks_settings *settings, enum host_rocks_mode mode,
                               bool is_new);
+/* Makes the next open suit host_rocks_mend, or undoes that. OK, UNSUPPORTED. */
+enum status host_rocks_settings_mend(struct host_rocks_settings *settings, bool is_on) MUST_USE;
+/* Returns the options of a column family. */
+const rocksdb_options_t *host_rocks_settings_of(const struct host_rocks_settings *settings,
+                                                unsigned family);
 
 #endif

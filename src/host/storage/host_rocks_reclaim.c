@@ -5,7 +5,6 @@
  * A compaction writes its output before it deletes its input. The thread therefore also scales all
  * compactions, RocksDB's own included, to the free space that is left. It enlarges the memtables
  * as the store grows, keeps the write-ahead log short, and empties the caches for the scrubber. */
-#include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
@@ -26,9 +25,10 @@
 #define LOW_MARGIN (16 * MIB) /* above min_free, where large values are refused already */
 #define REST_US INSTANT_S(10) /* between passes, or REST_TIMES as long as the last one took */
 #define REST_TIMES 4u
-#define COLLECTED_PART 4u      /* blob collection ends when less of the store is garbage */
-#define FLUSH_SPACE (16 * MIB) /* the memtables and a new log */
-#define FORCE_LAST_LEVEL 3     /* BottommostLevelCompaction::kForceOptimized */
+#define COLLECTED_PART 4u       /* blob collection ends when less of the store is garbage */
+#define FLUSH_SPACE (16 * MIB)  /* the memtables and a new log */
+#define FORCE_LAST_LEVEL 3      /* BottommostLevelCompaction::kForceOptimized */
+#define UNCACHE_SIZE (64 * MIB) /* of files in one tick */
 #define TICK_NS 250000000L
 
 static const enum store_family reclaim_families[] = {STORE_OBJ, STORE_IDX, STORE_HINT};
@@ -57,30 +57,30 @@ static uint64_t reclaim_count_blob(struct host_reclaim *reclaim, const struct st
     return freed;
 }
 
-void host_rocks_reclaim_count(struct host_rocks *rocks, const struct store_row *rows,
-                              uint32_t count, rocksdb_writebatch_t *batch)
+void host_rocks_reclaim_count(struct host_rocks *rocks, const struct store_row *row)
 {
     struct host_reclaim *reclaim = &rocks->reclaim;
-    uint64_t deleted = 0, replaced = 0;
+    uint64_t size = row->is_delete ? 0 : row->key.size + row->value.size;
+
+    if (row->replaced >= HOST_BLOB_SIZE_MIN)
+        reclaim->deleted += reclaim_count_blob(reclaim, row, size);
+    else if (row->replaced > size)
+        reclaim->deleted += row->replaced - size;
+    reclaim->written += size;
+    if (row->replaced > 0)
+        reclaim->replaced += row->replaced;
+}
+
+void host_rocks_reclaim_save(struct host_rocks *rocks)
+{
+    uint64_t deleted = rocks->reclaim.deleted;
     uint8_t number[8];
 
-    for (uint32_t i = 0; i < count; i++) {
-        uint64_t size = rows[i].is_delete ? 0 : rows[i].key.size + rows[i].value.size;
-
-        if (rows[i].replaced >= HOST_BLOB_SIZE_MIN)
-            deleted += reclaim_count_blob(reclaim, &rows[i], size);
-        else if (rows[i].replaced > size)
-            deleted += rows[i].replaced - size;
-        reclaim->written += size;
-        replaced += rows[i].replaced;
-    }
-    reclaim->replaced += replaced;
-    deleted += atomic_fetch_add(&reclaim->deleted, deleted);
-    if (deleted / MIB == reclaim->saved / MIB)
+    if (deleted / MIB == rocks->reclaim.saved / MIB)
         return;
-    reclaim->saved = deleted;
+    rocks->reclaim.saved = deleted;
     bytes_store_u64(number, deleted);
-    rocksdb_writebatch_put_cf(batch, rocks->families[FAMILY_DEFAULT], DELETED_KEY,
+    rocksdb_writebatch_put_cf(rocks->settings.batch, rocks->families[FAMILY_DEFAULT], DELETED_KEY,
                               sizeof DELETED_KEY - 1, (const char *)number, sizeof number);
 }
 
@@ -171,6 +171,7 @@ static void reclaim_scale(struct host_rocks *rocks, uint64_t space)
         .space = space,
         .tables = reclaim_property(rocks, STORE_OBJ, "rocksdb.live-sst-files-size"),
         .blobs = reclaim_property(rocks, STORE_OBJ, "rocksdb.live-blob-file-size"),
+        .volumes = rocks->ledger.used,
         .memory = rocks->options.memory,
         .resident = host_memory_resident()};
     struct host_rocks_sizes sizes = host_rocks_sizes(&usage);
@@ -295,28 +296,42 @@ void host_rocks_reclaim_pass(struct host_rocks *rocks)
 
 /* --- the thread */
 
-/* Empties the memtables, the kernel's page cache of the store's files, and RocksDB's cache, whose
- * capacity the next reclaim_scale restores. */
+static void reclaim_stop_uncaching(struct host_reclaim *reclaim)
+{
+    if (reclaim->uncaching)
+        closedir(reclaim->uncaching);
+    reclaim->uncaching = NULL;
+}
+
+/* Empties the memtables and RocksDB's cache, whose capacity the next reclaim_scale restores. */
 static void reclaim_drop_caches(struct host_rocks *rocks)
 {
-    const struct dirent *file;
-    DIR *files;
-
     reclaim_flush(rocks, true);
-    files = opendir(rocks->database);
-    while (files && (file = readdir(files))) {
-        /* Closing the file LOCK would release RocksDB's lock on it. */
-        bool has_rows = strstr(file->d_name, ".sst") || strstr(file->d_name, ".blob");
-        int fd = has_rows ? openat(dirfd(files), file->d_name, O_RDONLY | O_CLOEXEC) : -1;
+    reclaim_stop_uncaching(&rocks->reclaim);
+    rocks->reclaim.uncaching = opendir(rocks->database);
+    rocksdb_cache_set_capacity(rocks->settings.cache, 0);
+}
 
+/* Removes the next files from the kernel's page cache. A large store takes many ticks, so that its
+ * readers never find everything cold at once. */
+static void reclaim_uncache(struct host_reclaim *reclaim)
+{
+    for (uint64_t bytes = 0; reclaim->uncaching && bytes < UNCACHE_SIZE;) {
+        const struct dirent *file = readdir(reclaim->uncaching);
+        /* Closing the file LOCK would release RocksDB's lock on it. */
+        bool has_rows = file && (strstr(file->d_name, ".sst") || strstr(file->d_name, ".blob") ||
+                                 strstr(file->d_name, ".vol"));
+        int fd =
+            has_rows ? openat(dirfd(reclaim->uncaching), file->d_name, O_RDONLY | O_CLOEXEC) : -1;
+
+        if (!file)
+            reclaim_stop_uncaching(reclaim);
         if (fd < 0)
             continue;
+        bytes += (uint64_t)lseek(fd, 0, SEEK_END);
         (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
         close(fd);
     }
-    if (files)
-        closedir(files);
-    rocksdb_cache_set_capacity(rocks->settings.cache, 0);
 }
 
 /* Waits for one tick. False: the thread is to stop. */
@@ -349,6 +364,7 @@ static void *reclaim_run(void *context)
             continue;
         if (atomic_exchange(&rocks->reclaim.is_cache_drop_due, false))
             reclaim_drop_caches(rocks);
+        reclaim_uncache(&rocks->reclaim);
         reclaim_scale(rocks, space);
         if (rocks->reclaim.logged > rocks->reclaim.sizes.of[HOST_SIZE_MEMTABLE] / 2 * 3)
             reclaim_flush(rocks, false);
@@ -361,6 +377,7 @@ static void *reclaim_run(void *context)
         ended = host_clock_now();
         took = ended - now;
     }
+    reclaim_stop_uncaching(&rocks->reclaim);
     return NULL;
 }
 

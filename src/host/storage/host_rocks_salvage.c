@@ -20,9 +20,9 @@
 struct salvage {
     struct host_rocks *rocks; /* the new store is open in it */
     rocksdb_t *old;
+    const char *directory; /* of `old` */
     rocksdb_column_family_handle_t *families[FAMILIES];
     rocksdb_writeoptions_t *unsynced; /* flushed at the end */
-    rocksdb_writebatch_t *batch;
     size_t batch_size;
     uint64_t rows;
     bool is_failed;
@@ -30,23 +30,28 @@ struct salvage {
 
 static void salvage_write(struct salvage *salvage)
 {
+    struct host_rocks *rocks = salvage->rocks;
     char *error = NULL;
 
-    rocksdb_write(salvage->rocks->db, salvage->unsynced, salvage->batch, &error);
-    rocksdb_writebatch_clear(salvage->batch);
+    salvage->is_failed |= host_ledger_prepare(rocks) != STATUS_OK;
+    if (!salvage->is_failed)
+        rocksdb_write(rocks->db, salvage->unsynced, rocks->settings.batch, &error);
+    rocksdb_writebatch_clear(rocks->settings.batch);
     salvage->batch_size = 0;
     host_notify("WATCHDOG=1\nEXTEND_TIMEOUT_USEC=60000000"); /* the event loop is blocked */
     if (error)
         salvage->is_failed = true;
     rocksdb_free(error);
+    if (!salvage->is_failed)
+        host_ledger_committed(rocks);
 }
 
 static void salvage_put(struct salvage *salvage, unsigned family, struct slice key,
                         struct slice value)
 {
-    rocksdb_writebatch_put_cf(salvage->batch, salvage->rocks->families[family],
-                              (const char *)key.data, key.size, (const char *)value.data,
-                              value.size);
+    struct store_row row = {.family = (enum store_family)family, .key = key, .value = value};
+
+    salvage->is_failed |= host_rocks_add(salvage->rocks, row) != STATUS_OK;
     salvage->batch_size += key.size + value.size;
     if (salvage->batch_size >= SALVAGE_BATCH)
         salvage_write(salvage);
@@ -56,13 +61,22 @@ static void salvage_row(struct salvage *salvage, unsigned family, struct slice k
                         struct slice value)
 {
     struct slice body, index_key = family == STORE_OBJ ? store_key_listed(key) : SLICE_NONE;
+    struct blob *record = NULL;
+    struct host_stub stub;
 
-    if (store_record_open((enum store_family)family, key, value, &body) != STATUS_OK)
-        return;
-    salvage_put(salvage, family, key, value);
-    salvage->rows++;
-    if (index_key.size > 0)
-        salvage_put(salvage, STORE_IDX, index_key, SLICE_NONE);
+    if (host_stub_decode(value, &stub)) {
+        salvage->rocks->format = STORE_FORMAT_VOLUMES;
+        record = host_stub_load(salvage->directory, &stub);
+        salvage->is_failed |= !record;
+        value = blob_slice(record);
+    }
+    if (store_record_open((enum store_family)family, key, value, &body) == STATUS_OK) {
+        salvage_put(salvage, family, key, value);
+        salvage->rows++;
+        if (index_key.size > 0)
+            salvage_put(salvage, STORE_IDX, index_key, SLICE_NONE);
+    }
+    blob_drop(&record);
 }
 
 /* Seeks to the partition after that of `prefix`, which is from the last row or the last attempt.
@@ -155,7 +169,7 @@ static enum status salvage_open(struct salvage *salvage, const char *aside)
     host_rocks_settings_mode(settings, HOST_ROCKS_ABSOLUTE, false);
     rocksdb_options_set_wal_recovery_mode(settings->plain, HOST_ROCKS_POINT_IN_TIME);
     for (unsigned i = 0; i < FAMILIES; i++)
-        options[i] = i == STORE_OBJ ? settings->objects : settings->plain;
+        options[i] = host_rocks_settings_of(settings, i);
     salvage->old = rocksdb_open_for_read_only_column_families(settings->plain, aside, FAMILIES,
                                                               host_rocks_families, options,
                                                               salvage->families, 0, &error);
@@ -187,7 +201,7 @@ static void salvage_flush(struct salvage *salvage)
 
 enum status host_rocks_salvage(struct host_rocks *rocks, const char *aside, uint64_t *rows)
 {
-    struct salvage salvage = {.rocks = rocks};
+    struct salvage salvage = {.rocks = rocks, .directory = aside};
     enum status status = salvage_open(&salvage, aside);
     char detail[HOST_DETAIL_SIZE];
 
@@ -197,13 +211,12 @@ enum status host_rocks_salvage(struct host_rocks *rocks, const char *aside, uint
         return STATUS_IO;
     salvage.unsynced = rocksdb_writeoptions_create();
     rocksdb_writeoptions_disable_WAL(salvage.unsynced, 1);
-    salvage.batch = rocksdb_writebatch_create();
+    rocksdb_writebatch_clear(rocks->settings.batch);
     for (unsigned family = 0; family < STORE_FAMILY_COUNT; family++)
-        if (family != STORE_IDX)
+        if (family != STORE_IDX && family != STORE_LEDGER && family != STORE_JOURNAL)
             salvage_family(&salvage, family);
     salvage_write(&salvage);
     salvage_flush(&salvage);
-    rocksdb_writebatch_destroy(salvage.batch);
     rocksdb_writeoptions_destroy(salvage.unsynced);
     salvage_close(&salvage);
     *rows += salvage.rows;

@@ -96,7 +96,8 @@ uint64_t host_rocks_row_cache_size(const struct host_rocks_usage *usage)
     uint64_t reserved = CACHE_SMALL + size / RESERVED_PART + 2 * usage->tables;
     uint64_t small_blobs = sizes_min(usage->blobs, SMALL_BLOB_RATIO * usage->tables);
 
-    return sizes_min(size - sizes_min(size, reserved), 4 * usage->tables + 2 * small_blobs);
+    return sizes_min(size - sizes_min(size, reserved),
+                     4 * usage->tables + 2 * small_blobs + 3 * usage->volumes);
 }
 
 uint64_t host_rocks_cache_size(const struct host_rocks_usage *usage)

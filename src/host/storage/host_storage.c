@@ -99,6 +99,7 @@ static enum status host_storage_open_rocks(struct host_storage *storage, bool *i
         .min_free = storage->config.min_free,
         .is_compressed = storage->config.is_compressed,
         .may_refill = storage->config.may_refill,
+        .volume_size = storage->config.volume_size,
         .mark_interval_ms = storage->config.mark_interval_ms,
     };
     enum status status =

@@ -18,6 +18,7 @@ struct host_storage_config {
     uint32_t commit_ops;       /* requests per group commit */
     uint32_t commit_bytes;     /* bytes per group commit */
     uint32_t mark_interval_ms; /* 1000 */
+    uint32_t volume_size;      /* bytes; 0: 1 GiB */
     bool is_compressed;        /* storage.compression: zstd */
     bool may_refill;           /* storage.refill */
     host_wake *wake;           /* from any thread: completions wait, call host_storage_poll */

@@ -268,7 +268,7 @@ static enum status host_shared_get_copy(void *context, enum store_family family,
     enum status status = page->status == STATUS_IO ? STATUS_IO : STATUS_MISSING;
 
     if (page->count == 1 && slice_equal(page->rows[0].key, key)) {
-        *pin = (struct store_pin){page->rows[0].value, page};
+        *pin = (struct store_pin){.value = page->rows[0].value, .handle = page};
         return STATUS_OK;
     }
     host_read_delete(page);

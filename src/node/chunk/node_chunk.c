@@ -676,7 +676,7 @@ void node_chunks_finish(struct node *node, struct node_task *round, enum chunks_
 static void chunks_row_queued(struct node *node, struct node_write *write, struct slice row_key,
                               const struct crdt_object *object)
 {
-    (void)write;
+    write->has_chunks |= node_orphans_is_chunk(row_key, object);
     node_orphans_seen(node, row_key, object);
 }
 

@@ -75,6 +75,8 @@ void node_chunks_close(struct node *node);
 
 /* Schedules a search for orphans in the partition of a key. */
 void node_orphans_possible(struct node *node, uint64_t hash_prefix);
+/* Returns whether a row is a chunk that has not been deleted. */
+bool node_orphans_is_chunk(struct slice row_key, const struct crdt_object *object);
 /* Does so if a row that was written, counted after a start, or scrubbed is a chunk. */
 void node_orphans_seen(struct node *node, struct slice row_key, const struct crdt_object *object);
 /* Searches consecutive rows that a GC round has read for orphans. `kept` carries the last root to

@@ -57,17 +57,21 @@ static uint64_t orphan_young_until(const struct node *node, const struct crdt_ob
 
 void node_orphans_possible(struct node *node, uint64_t hash_prefix)
 {
-    node_gc_due_by(node, place_partition(node->place, hash_prefix),
-                   node->wall_ms + ORPHAN_YOUNG_MS);
+    node_gc_due_by(node, hash_prefix, node->wall_ms + ORPHAN_YOUNG_MS);
+}
+
+bool node_orphans_is_chunk(struct slice row_key, const struct crdt_object *object)
+{
+    struct orphan_chunk chunk;
+
+    return object->value_count > 0 && !crdt_order_is_closed(object) &&
+           orphan_split(row_key, &chunk) && !crdt_object_is_dead(object, 0);
 }
 
 void node_orphans_seen(struct node *node, struct slice row_key, const struct crdt_object *object)
 {
-    struct orphan_chunk chunk;
-
-    if (object->value_count > 0 && !crdt_order_is_closed(object) && orphan_split(row_key, &chunk) &&
-        !crdt_object_is_dead(object, 0))
-        node_orphans_possible(node, chunk.prefix);
+    if (node_orphans_is_chunk(row_key, object))
+        node_orphans_possible(node, bytes_load_u64(row_key.data));
 }
 
 /* The root of one collection, decoded when its first chunk is met. */
@@ -110,8 +114,7 @@ static void orphan_check(struct node *node, struct orphan_scan *scan)
 
     if (op.kv.body.size == 0)
         return;
-    node_gc_due_by(node, place_partition(node->place, first->prefix),
-                   node->wall_ms + ORPHAN_RETRY_MS);
+    node_gc_due_by(node, first->prefix, node->wall_ms + ORPHAN_RETRY_MS);
     if (scan->checks++ < ORPHAN_CHECKS_MAX)
         node_chunks_check(node, &op, first->prefix);
     scan->suspects.size = 0;
@@ -127,7 +130,7 @@ static void orphan_suspect(struct node *node, struct orphan_scan *scan, const st
         return;
     until = orphan_young_until(node, &object);
     if (until > node->wall_ms) {
-        node_gc_due_by(node, place_partition(node->place, chunk->prefix), until);
+        node_gc_due_by(node, chunk->prefix, until);
         return;
     }
     if (!slice_equal(chunk->ns, scan->first.ns) || !slice_equal(chunk->key, scan->first.key))
@@ -177,7 +180,7 @@ void node_orphans_scan(struct node *node, const struct store_row *rows, uint32_t
         } else if (chunk.key.size > 0 &&
                    chunk.key.data + chunk.key.size == rows[i].key.data + rows[i].key.size) {
             scan.root_key = rows[i].key;
-            scan.root = rows[i].value;
+            scan.root = rows[i].full_size ? SLICE_NONE : rows[i].value; /* a plain value */
         }
     }
     orphan_check(node, &scan);

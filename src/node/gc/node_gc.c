@@ -31,6 +31,8 @@ static bool node_gc_new(struct node *node)
     if (!gc)
         return false;
     node->state.gc = gc;
+    gc->partitions = place_partition_max(node->place);
+    gc->agendas = calloc(gc->partitions, sizeof(*gc->agendas));
     gc->again = calloc(place_partition_max(node->place), sizeof(*gc->again));
     gc->ended = calloc(place_partition_max(node->place), sizeof(*gc->ended));
     gc->due = calloc(place_partition_max(node->place), sizeof(*gc->due));
@@ -38,8 +40,8 @@ static bool node_gc_new(struct node *node)
     gc->history = calloc(place_partition_max(node->place), sizeof(*gc->history));
     gc->expiry.due_ms = calloc(place_partition_max(node->place), sizeof(uint64_t));
     node->history.expiries_until_ms = calloc(place_partition_max(node->place), sizeof(uint64_t));
-    return gc->expiry.due_ms && node->history.expiries_until_ms && gc->again && gc->ended &&
-           gc->due && gc->reported && gc->history;
+    return gc->agendas && gc->expiry.due_ms && node->history.expiries_until_ms && gc->again &&
+           gc->ended && gc->due && gc->reported && gc->history;
 }
 
 /* Ends all rounds and frees that. */
@@ -51,6 +53,7 @@ static void node_gc_delete(struct node *node)
     node_wake(node, SUBSYSTEM_GC, INSTANT_NEVER);
     node_walk_stop(node, &node->state.gc->expiry.walk);
     blob_drop(&node->state.gc->root);
+    node_gc_agendas_free(node);
     free(node->state.gc->again);
     free(node->state.gc->ended);
     free(node->state.gc->due);
@@ -101,7 +104,7 @@ static void gc_row_queued(struct node *node, struct node_write *write, struct sl
     node_gc_note_history(node, write->partition, row_key, object);
     node_gc_touch(node, write->partition, row_key);
     node_gc_written(node, row_key, object);
-    write->gc_due = node_gc_note(node, write->partition, object);
+    write->gc_due = node_gc_note(node, row_key, object);
 }
 
 /* A GC round that began meanwhile has cleared the schedule, and has not seen this row. */
@@ -110,7 +113,9 @@ static void gc_row_stored(struct node *node, const struct node_write *write, str
 {
     (void)status;
     node_gc_touch(node, write->partition, row_key);
-    node_gc_due_by(node, write->partition, write->gc_due);
+    node_gc_due_by(node, bytes_load_u64(row_key.data), write->gc_due);
+    if (write->is_dead)
+        node_gc_note_dead(node, bytes_load_u64(row_key.data));
 }
 
 const struct node_subsystem node_gc_subsystem = {.founded = gc_founded,

@@ -104,10 +104,14 @@ void node_gc_reset(struct node *node);
 
 /* --- node_gc_settle.c */
 
-/* Schedules a round in a partition for wall clock time `due` at the latest; 0 does nothing. */
-void node_gc_due_by(struct node *node, uint32_t partition, uint64_t due);
+/* Makes a round read the rows with a hash prefix from a wall clock time on; 0: never. The second
+ * function does the same for all rows of a partition. */
+void node_gc_due_by(struct node *node, uint64_t hash_prefix, uint64_t due);
+void node_gc_due_whole(struct node *node, uint32_t partition, uint64_t due);
+/* Makes the next round read them. The count of dead rows decides when that begins. */
+void node_gc_note_dead(struct node *node, uint64_t hash_prefix);
 /* Schedules the round that a row of the partition will need, and returns its time, or 0. */
-uint64_t node_gc_note(struct node *node, uint32_t partition, const struct crdt_object *object);
+uint64_t node_gc_note(struct node *node, struct slice row_key, const struct crdt_object *object);
 /* The row of a TASK_SETTLE was read: takes from it what all owners agreed to. */
 void node_gc_settle_row(struct node *node, struct node_task *task, enum status status,
                         struct slice row);

@@ -68,6 +68,20 @@ static bool drop_index_row(struct node *node, struct slice row_key, struct store
     return index_key.size > 0;
 }
 
+static bool drop_journal_row(struct node *node, struct node_write *write, struct slice row_key,
+                             const struct gc_item *item, struct store_row *row)
+{
+    const struct node_write change = {.is_delete = true,
+                                      .had_before = true,
+                                      .before = item->fingerprint,
+                                      .had_bytes = item->bytes,
+                                      .had_gone = item->gone,
+                                      .was_dead = item->is_dead,
+                                      .was_split = item->is_split};
+
+    return node_journal_row(node, write, &change, row_key, row);
+}
+
 /* The number of our own round, in the batch of its first rows: what we read from now on is newer.
  * False: it was overtaken. */
 static bool drop_number(struct node *node, struct gc_round *round, struct store_row *row)
@@ -106,7 +120,7 @@ static void drop_finish(struct node *node, struct gc_round *round)
 /* Writes the next batch. */
 static void drop_more(struct node *node, struct gc_round *round)
 {
-    struct store_row *rows = effects_alloc(node->fx, (2 * GC_CHUNK_ROWS + 1) * sizeof(*rows));
+    struct store_row *rows = effects_alloc(node->fx, (3 * GC_CHUNK_ROWS + 1) * sizeof(*rows));
     bool is_own = round->state == GC_DROP && round->peer == node->self && !round->is_told;
     uint32_t count = 0, dropped = 0;
     struct node_write *write;
@@ -147,9 +161,10 @@ static void drop_more(struct node *node, struct gc_round *round)
         drop_row(node, write, node_gc_item_key(round, item), &rows[count]);
         rows[count++].replaced = item->bytes;
         count += drop_index_row(node, node_gc_item_key(round, item), &rows[count]);
+        count += drop_journal_row(node, write, node_gc_item_key(round, item), item, &rows[count]);
         dropped++;
     }
-    ensure(count <= 2 * GC_CHUNK_ROWS + 1);
+    ensure(count <= 3 * GC_CHUNK_ROWS + 1);
     node->fx->items[node->fx->count - 1].write.count = count;
     metric_add(&node->metrics, METRIC_STORE_COMMIT_ROWS, count);
 }
@@ -185,7 +200,7 @@ static void drop_row_gone(struct node *node, const struct gc_round *round,
     struct slice row_key = node_gc_item_key(round, item);
 
     node_cache_drop(node, row_key);
-    sync_change(node->sync, round->partition, &item->fingerprint, &none);
+    sync_change(node->sync, round->partition, sync_position(row_key), &item->fingerprint, &none);
     if (item->is_dead)
         sync_dead_add(node->sync, round->partition, -1);
     node->keys -= node->keys > 0;

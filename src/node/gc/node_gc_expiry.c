@@ -51,7 +51,7 @@ static void expiry_count(struct node *node, const struct store_row *row)
     if (gone_ms > expiry->until_ms)
         node_gc_expiry_by(node, expiry->walk.partition, gone_ms);
     else if (!node_history_has_counted(node, ns, expiry->walk.partition, gone_ms))
-        node_policy_count(node, ns, expiry->walk.partition, row->key.size + row->value.size,
+        node_policy_count(node, ns, expiry->walk.partition, store_row_size(row),
                           crdt_stamp_of(gone_ms));
 }
 
@@ -79,6 +79,7 @@ static void expiry_end(struct node *node, enum status status);
 static void expiry_continue(struct node *node, uint32_t first)
 {
     static const struct walk_kind kind = {.family = STORE_OBJ,
+                                          .is_brief = true,
                                           .row = expiry_check_row,
                                           .end = expiry_end,
                                           .pause = node_walk_at_once};

@@ -14,7 +14,7 @@ void node_gc_note_history(struct node *node, uint32_t partition, struct slice ro
     if (need == HISTORY_NEEDED)
         node->state.gc->history[partition].namespaces |= bit;
     else if (need == HISTORY_OVER)
-        node->state.gc->due[partition] = 1;
+        node_gc_due_whole(node, partition, 1);
     else if (crdt_object_is_dead(object, 0))
         node->state.gc->history[partition].held = 0;
 }
@@ -25,7 +25,7 @@ bool node_gc_holds_history(struct node *node, uint32_t partition, struct slice r
     enum history_need need = node_history_need(node, row_key, &node->object_a, &bit);
 
     if (need == HISTORY_OVER)
-        node->state.gc->due[partition] = 1; /* until the other replicas agree */
+        node_gc_due_whole(node, partition, 1); /* until the other replicas agree */
     if (need != HISTORY_NEEDED)
         return false;
     node->state.gc->history[partition].namespaces |= bit;
@@ -39,7 +39,7 @@ void node_gc_release_history(struct node *node, uint64_t namespaces)
         if (!(node->state.gc->history[p].namespaces & namespaces))
             continue;
         node->state.gc->history[p].namespaces &= ~namespaces;
-        node->state.gc->due[p] = 1;
+        node_gc_due_whole(node, p, 1);
     }
 }
 

@@ -87,4 +87,13 @@ void node_gc_promise(struct node *node, struct gc_round *round);
 void node_gc_stored(struct node *node, const struct node_write *done, enum status status);
 void node_gc_told(struct node *node, uint64_t peer, const struct message_gc_drop *drop);
 
+/* node_gc_agenda.c */
+/* Gives a round of this peer the rows that are due, and removes them from the agenda. */
+void node_gc_agenda_take(struct node *node, struct gc_round *round);
+/* Makes a round of another peer read only the rows that it asks about. */
+void node_gc_agenda_of_items(struct gc_round *round);
+/* Puts the rows of a failed round back. */
+void node_gc_due_again(struct node *node, const struct gc_round *round);
+void node_gc_agendas_free(struct node *node);
+
 #endif

@@ -72,7 +72,9 @@ void node_gc_read(struct node *node, struct gc_round *round)
                                 .from = slice_of(round->from.bytes, round->from.size),
                                 .until = slice_of(round->until.bytes, round->until.size),
                                 .rows_max = SCAN_ROWS_MAX,
-                                .bytes_max = GC_PAGE_BYTES};
+                                .bytes_max = GC_PAGE_BYTES,
+                                .prefixes = blob_slice(round->prefixes),
+                                .is_brief = round->state == GC_READ};
     /* Our own round stops before (gc_page_end); others ask about rows with more between them. */
     struct node_read *read =
         ++round->pages <= 4 * GC_PAGES_MAX ? node_read_start(node, gc_loaded, &range) : NULL;
@@ -131,7 +133,7 @@ static bool gc_item_fill(struct node *node, struct gc_round *round, struct gc_it
     if (!buffer_append(&round->keys, row->key.data, row->key.size))
         return false;
     item->key_size = (uint16_t)row->key.size;
-    item->bytes = (uint32_t)(row->key.size + row->value.size);
+    item->bytes = (uint32_t)store_row_size(row);
     item->digest = bytes_load_u64(digest.bytes);
     item->fingerprint =
         crdt_object_fingerprint(node->founding.hash_seed, row->key, &node->object_a);
@@ -197,35 +199,34 @@ static bool gc_is_watched(const struct node *node)
 }
 
 /* Returns whether a timestamp is within `keep_ms` of now, and schedules a later round if so. */
-static bool gc_keeps_for(struct node *node, const struct gc_round *round, uint64_t stamp,
-                         uint64_t keep_ms)
+static bool gc_keeps_for(struct node *node, struct slice row_key, uint64_t stamp, uint64_t keep_ms)
 {
     uint64_t ms = crdt_stamp_ms(stamp);
 
     if (node->wall_ms >= ms + keep_ms || ms >= node->wall_ms + keep_ms)
         return false;
-    node_gc_due_by(node, round->partition, ms + keep_ms);
+    node_gc_due_by(node, bytes_load_u64(row_key.data), ms + keep_ms);
     return true;
 }
 
 /* Returns whether the row has a fencing token that may still have to stop a former holder's write.
  * Such a write has passed the check of its lock, and can be delayed until its request times out. */
-static bool gc_keeps_fence(struct node *node, const struct gc_round *round)
+static bool gc_keeps_fence(struct node *node, struct slice row_key)
 {
     struct dot fence = crdt_order_fence(&node->object_a);
 
     return op_is_token(&fence) &&
-           gc_keeps_for(node, round, crdt_order_version(&node->object_a), CRDT_ONCE_KEEP_MS);
+           gc_keeps_for(node, row_key, crdt_order_version(&node->object_a), CRDT_ONCE_KEEP_MS);
 }
 
 /* Returns whether the row is a purged idempotency record that may still have to stop a retry. */
-static bool gc_keeps_retry(struct node *node, const struct gc_round *round, struct slice row_key)
+static bool gc_keeps_retry(struct node *node, struct slice row_key)
 {
     struct row row;
 
     return crdt_object_is_purged(&node->object_a) && node_row_split(row_key, &row.ns, &row.name) &&
            row_is_retry(&row) &&
-           gc_keeps_for(node, round, crdt_object_stamp_max(&node->object_a), ROW_RETRY_TTL_MS);
+           gc_keeps_for(node, row_key, crdt_object_stamp_max(&node->object_a), ROW_RETRY_TTL_MS);
 }
 
 static uint8_t *gc_written(const struct node *node, struct slice row_key)
@@ -310,11 +311,11 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
     if (!node_gc_decode(node, row))
         return true;
     if (node_clock_may_misjudge(node, &node->object_a, CONSISTENCY_ONE)) {
-        node_gc_note(node, round->partition, &node->object_a);
+        node_gc_note(node, row->key, &node->object_a);
         return true;
     }
     if (node_gc_is_kept_back(node, round->partition)) {
-        node_gc_note(node, round->partition, &node->object_a);
+        node_gc_note(node, row->key, &node->object_a);
         round->is_kept_back = true;
         return true;
     }
@@ -330,18 +331,20 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
     if (!is_over && !gc_is_queued(node, round, row))
         node_gc_marks_own(node, round, item);
     if (!is_over && item->marks == 0) {
-        node_gc_note(node, round->partition, &node->object_a);
+        node_gc_note(node, row->key, &node->object_a);
         if (crdt_object_is_dead(&node->object_a, node->wall_ms) &&
             (crdt_order_is_locked(&node->object_a) ? !gc_is_young(node, row)
                                                    : gc_needs_round(node, row)))
             gc_row_read(node, round, row);
         return true;
     }
-    if (is_over && (gc_is_watched(node) || gc_keeps_fence(node, round) ||
-                    gc_keeps_retry(node, round, row->key)))
+    if (is_over &&
+        (gc_is_watched(node) || gc_keeps_fence(node, row->key) || gc_keeps_retry(node, row->key))) {
+        node_gc_note_dead(node, item->prefix);
         return true;
+    }
     if (is_over && gc_is_young(node, row)) {
-        node_gc_note(node, round->partition, &node->object_a);
+        node_gc_note(node, row->key, &node->object_a);
         round->young++;
         return true;
     }
@@ -434,7 +437,7 @@ static bool gc_page_end(struct node *node, struct gc_round *round, bool is_full,
         return true;
     if (is_full) {                 /* the next round continues here */
         if (node->state.gc->going) /* that partition is not continued, so it must be read anew */
-            node->state.gc->due[node->state.gc->going - 1] = 1;
+            node_gc_due_whole(node, node->state.gc->going - 1, 1);
         node->state.gc->going = round->partition + 1u;
         node->state.gc->after = round->from;
         blob_drop(&node->state.gc->root);

@@ -73,6 +73,18 @@ static bool gc_is_much_due(struct node *node)
            (is_overdue && node_watch_is_asked(node) && node_gc_may_start(node));
 }
 
+/* That reads all partitions, so the result is kept for one normal tick. */
+static bool gc_was_much_due(struct node *node)
+{
+    struct node_gc *gc = node->state.gc;
+
+    if (node->now >= gc->pressed_until) {
+        gc->pressed_until = node->now + INSTANT_MS(node->config.gc_interval_ms);
+        gc->is_much_due = gc_is_much_due(node);
+    }
+    return gc->is_much_due;
+}
+
 /* Returns whether many rows are waiting, and clients leave capacity. A history keeps tombstones for
  * long, so their number alone does not show that there is work. */
 bool node_gc_is_pressed(struct node *node)
@@ -81,7 +93,7 @@ bool node_gc_is_pressed(struct node *node)
            (node->state.gc->is_rich ||
             (sync_dead_total(node->sync) > GC_MANY &&
              (node->history.on_count == 0 || node->state.gc->has_work)) ||
-            gc_is_much_due(node)); /* last, because it reads all partitions */
+            gc_was_much_due(node));
 }
 
 void node_gc_wake(struct node *node)
@@ -174,6 +186,7 @@ void node_gc_end(struct node *node, struct gc_round *round)
     node->state.gc->open--;
     buffer_close(&round->keys);
     blob_drop(&round->root);
+    blob_drop(&round->prefixes);
     free(round->items);
     free(round->marks);
     *round = (struct gc_round){0};
@@ -183,7 +196,7 @@ void node_gc_end(struct node *node, struct gc_round *round)
 void node_gc_fail(struct node *node, struct gc_round *round, enum status status)
 {
     if (round->peer == node->self) {
-        node->state.gc->due[round->partition] = 1;
+        node_gc_due_again(node, round);
         node->state.gc->is_rich = false;
         node->state.gc->again[round->partition] =
             node->now + prng_jitter(&node->prng, GC_AGAIN_US, 25);

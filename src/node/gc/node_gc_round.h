@@ -84,6 +84,7 @@ struct gc_round {
     struct gc_item *items;   /* owned: GC_ITEMS_MAX */
     struct buffer keys;
     struct blob *root;     /* owned; READ, ours: the collection whose chunks may come next */
+    struct blob *prefixes; /* owned; READ: as in struct store_range; NULL: all rows are read */
     struct gc_mark *marks; /* owned: GC_MARKS_MAX, by item; NULL: none */
     uint32_t mark_count;
     uint32_t touched_count;
@@ -108,7 +109,18 @@ struct gc_expiry {
     struct node_walk walk;
 };
 
+/* The rows of a partition that later rounds must read (node_gc_agenda.c). */
+struct gc_agenda {
+    struct gc_entry *entries; /* owned */
+    uint32_t count, capacity;
+    uint64_t whole_ms; /* from then on, any row may be due; 0: never */
+};
+
 struct node_gc {
+    uint32_t partitions;
+    struct gc_agenda *agendas; /* owned: per partition */
+    instant pressed_until;     /* gc_is_much_due is not asked again before */
+    bool is_much_due;
     struct gc_expiry expiry;
     struct gc_voter *voters; /* SET_MAX for each partition; NULL until they are needed */
     struct gc_round rounds[GC_ROUNDS_MAX];

@@ -38,35 +38,19 @@ static uint64_t settle_expiry(const struct crdt_object *object)
     return last;
 }
 
-static void settle_lower(uint64_t *known, uint64_t due)
-{
-    if (due > 0 && (*known == 0 || due < *known))
-        *known = due;
-}
-
-void node_gc_expiry_by(struct node *node, uint32_t partition, uint64_t due)
-{
-    settle_lower(&node->state.gc->expiry.due_ms[partition], due);
-}
-
-void node_gc_due_by(struct node *node, uint32_t partition, uint64_t due)
-{
-    if (!node->state.gc)
-        return;
-    settle_lower(&node->state.gc->due[partition], due);
-    node_gc_expiry_by(node, partition, due);
-}
-
-uint64_t node_gc_note(struct node *node, uint32_t partition, const struct crdt_object *object)
+uint64_t node_gc_note(struct node *node, struct slice row_key, const struct crdt_object *object)
 {
     uint64_t due =
         crdt_object_is_wide(object, place_replicas(node->place, 0)) ? 1 : settle_expiry(object);
     uint64_t next =
         node_object_is_split(object) ? crdt_object_next_expiry(object, node->wall_ms) : UINT64_MAX;
 
-    if (next != UINT64_MAX) /* the expiry of one sibling is reported to watches too */
-        settle_lower(&due, next);
-    node_gc_due_by(node, partition, due);
+    /* The expiry of one sibling is reported to watches too. */
+    if (next != UINT64_MAX && (due == 0 || next < due))
+        due = next;
+    node_gc_due_by(node, bytes_load_u64(row_key.data), due);
+    if (crdt_object_is_dead(object, 0))
+        node_gc_note_dead(node, bytes_load_u64(row_key.data));
     return due;
 }
 
@@ -190,8 +174,11 @@ void node_gc_settle(struct node *node, struct gc_round *round)
             settle_start(node, round, i, slice_of((const uint8_t *)marks, count * sizeof(*marks)));
         done += count > 0;
     }
-    if (round->peer == node->self && done + round->dropped < round->item_count)
-        node->state.gc->due[round->partition] = 1; /* somebody was not done with a row yet */
+    if (round->peer != node->self || done + round->dropped >= round->item_count)
+        return;
+    array_each (const struct gc_item, item, round->items, round->item_count)
+        node_gc_note_dead(node, item->prefix); /* some replica was not done with a row yet */
+    node->state.gc->due[round->partition] = 1;
 }
 
 /* Tells whether what was agreed still holds: nobody has agreed to anything since. */
@@ -267,14 +254,10 @@ void node_gc_settle_row(struct node *node, struct node_task *task, enum status s
 
 uint64_t node_gc_due(struct node *node, uint32_t partition)
 {
-    return node_gc_round_of(node, partition) || node->state.gc->going == partition + 1
-               ? 1
-               : node->state.gc->due[partition];
-}
+    const struct node_gc *gc = node->state.gc;
 
-void node_gc_due_put(struct node *node, uint32_t partition, uint64_t due)
-{
-    ensure(partition < place_partition_max(node->place));
-    node->state.gc->due[partition] = due;
-    node_gc_expiry_by(node, partition, due);
+    return node_gc_round_of(node, partition) || gc->going == partition + 1 ||
+                   gc->history[partition].namespaces != 0
+               ? 1
+               : gc->due[partition];
 }

@@ -60,7 +60,7 @@ static bool gc_start(struct node *node, uint32_t partition)
     is_turn = count > 0 && (is_going || gc_is_turn(node, partition, owners, count));
     round = is_turn ? node_gc_begin(node, partition, node->self) : NULL;
     if (is_going && !round)
-        node->state.gc->due[partition] = 1; /* its rest was not read */
+        node_gc_due_whole(node, partition, 1); /* its rest was not read */
     if (!is_turn) {
         node->state.gc->again[partition] = node->now + GC_SOON_US;
         return false;
@@ -73,7 +73,7 @@ static bool gc_start(struct node *node, uint32_t partition)
     round->number =
         sync_ballot_next(sync_ballot(node->sync, partition), owners, count, node_gc_awaited(node));
     if (!is_going) { /* what is left is found again */
-        node->state.gc->due[partition] = 0;
+        node_gc_agenda_take(node, round);
         node->state.gc->history[partition].held = 0;
     }
     if (is_going) {

@@ -114,10 +114,12 @@ void node_gc_asked(struct node *node, uint64_t peer, const struct message_gc_ask
         round->newest = round->ballot.stamp;
     round->owner_count = (uint8_t)node_gc_owners(node, ask->partition, round->owners, &absent);
     if (vote_items(round, ask->items) && node_gc_marks_read(round, ask->marks) &&
-        node_gc_range_of(node, round, ask->from, ask->until))
+        node_gc_range_of(node, round, ask->from, ask->until)) {
+        node_gc_agenda_of_items(round);
         node_gc_read(node, round);
-    else
+    } else {
         vote_refuse(node, round, STATUS_BAD);
+    }
 }
 
 /* What our ballot becomes with the vote; false: it rose meanwhile. */

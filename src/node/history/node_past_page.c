@@ -317,6 +317,10 @@ static void page_reply(struct node *node, struct node_task *task)
             node_task_fail(node, task, STATUS_MEMORY);
         return;
     }
+    if (task->done) {
+        node_finish(node, task, &(struct node_outcome){.page = &page});
+        return;
+    }
     if (!task->is_cancelled) {
         result = node_reply_status(node, &task->op, task->ticket, STATUS_OK);
         result->list.items = page.items;

@@ -264,9 +264,7 @@ static void policy_merge(struct node *node, uint64_t peer, const struct message 
                   slice_equal(policy_name(policy), slice_text(HISTORY_LOSS_RECORD));
     if (policy_join(node, policy, &theirs))
         (void)node_replicated_changed(node, SUBSYSTEM_POLICIES, policy, 0);
-    if (peer == 0)
-        node_gc_recall_history(node);
-    else if (was_on != (policy->keep_ms > 0) || is_new_loss)
+    if (peer != 0 && (was_on != (policy->keep_ms > 0) || is_new_loss))
         policy_send_all(node, policy, HISTORY_TELL);
     if (message->step == HISTORY_ASK && node_replicated_is_saved(node, SUBSYSTEM_POLICIES)) {
         struct message stored = policy_message(node, policy, HISTORY_STORED);

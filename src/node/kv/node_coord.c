@@ -68,6 +68,11 @@ static void coord_read(struct node *node, struct node_task *task, enum status st
     request.gc = node_gc_number(node, task->hash_prefix);
     request.is_local_counted = !is_lacking && !node_task_is_quarantined(node, task) &&
                                (status == STATUS_OK || status == STATUS_MISSING);
+    /* A row that was cold here is probably cold at the other replicas too. */
+    task->coord.partition_hash = task->step == STEP_LOAD && task->op.kind == OP_GET &&
+                                         task->op.session.size == 0 && status == STATUS_OK
+                                     ? node_partition_hash(node, task)
+                                     : 0;
     node_task_go(task, STEP_READ);
     status = node_session_read(node, task, &request, wanted);
     if (status == STATUS_OK)
@@ -89,6 +94,7 @@ bool node_coord_found(struct node *node, struct node_task *task, struct slice ro
     task->old.is_dead = is_found && crdt_object_is_dead(object, 0);
     task->old.is_split = is_found && node_object_has_conflict(object);
     task->old.is_root = crdt_object_types(object) & CRDT_ROOT_TYPES;
+    task->old.has_chunks = !task->old.headed && node_value_has_chunks(node, object);
     task->old.is_locked = crdt_order_is_locked(object);
     task->old.revision = crdt_order_revision(object);
     task->old.gone = is_found ? crdt_object_gone(object) : 0;

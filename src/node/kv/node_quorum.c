@@ -18,6 +18,13 @@ static void quorum_describe(struct node *node, uint64_t request, struct message_
     }
 }
 
+static uint64_t quorum_partition_hash(struct node *node, uint64_t request)
+{
+    const struct node_task *task = node_task_find(node, request);
+
+    return task && node_task_runs(task) ? task->coord.partition_hash : 0;
+}
+
 void node_quorum_send(struct node *node, const struct quorum_output *ask)
 {
     uint8_t room[SYNC_BALLOT_SIZE_MAX];
@@ -53,6 +60,7 @@ void node_quorum_send(struct node *node, const struct quorum_output *ask)
         message = (struct message){.kind = MESSAGE_GET_OBJ,
                                    .get_obj = {.layout = ask->layout,
                                                .digest = ask->digest,
+                                               .partition = quorum_partition_hash(node, ask->id),
                                                .ns = ask->ns,
                                                .key = ask->key,
                                                .trace = node_trace_of(node, ask->id)}};

@@ -121,7 +121,13 @@ static void replica_get(struct node *node, uint64_t peer, uint64_t request,
     task->origin = peer;
     task->request = request;
     task->replica.digest = get->digest;
-    node_task_load(node, task);
+    if (get->partition == 0 || get->partition != node_partition_hash(node, task)) {
+        node_task_load(node, task);
+        return;
+    }
+    replica_answer(node, peer, request, STATUS_NOT_MODIFIED,
+                   &(struct replica_copy){.gc = node_gc_number(node, task->hash_prefix)});
+    node_task_end(node, task);
 }
 
 void node_replica_asked(struct node *node, uint64_t peer, const struct frame *frame,

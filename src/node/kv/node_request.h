@@ -273,4 +273,10 @@ bool node_record_is_done(struct node *node, struct slice row);
 uint64_t node_order_next(struct node *node, uint64_t above);
 const struct node_pace *node_pace(const struct node *node);
 
+/* --- node_digest.c */
+
+void node_digest_begin(struct node *node, const struct op *op, ticket asker);
+/* Handles EVENT_WORKED. False: it is other work. */
+bool node_digest_worked(struct node *node, const struct work *work);
+
 #endif

@@ -65,6 +65,12 @@ void node_strong_loaded(struct node *node, struct node_task *task, enum status s
 /* The local write of a promise has finished. */
 void node_strong_stored(struct node *node, struct node_task *task, enum status status);
 
+/* --- node_strong_repair.c */
+
+/* The other replicas have answered whether they hold a copy that this peer lacks. */
+void node_strong_copy_checked(struct node *node, struct node_task *task,
+                              const struct quorum_output *done);
+
 /* --- node_strong_handover.c */
 
 /* Returns the peer that should propose a change, or 0 for the key's first owner. */

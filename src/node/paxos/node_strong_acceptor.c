@@ -107,44 +107,7 @@ static void acceptor_promise(struct node *node, struct node_task *task, enum sta
         acceptor_reply(node, task, status, 0);
 }
 
-/* --- accepting and repairing */
-
-/* If a majority, including this peer, have lost their promises, no round can succeed until they
- * have recovered from each other. The latest surviving version is then copied without a round. */
-void node_strong_copy_failed(struct node *node, struct node_task *task, enum status status)
-{
-    if (status != STATUS_UNREACHABLE || task->kind != TASK_MERGE ||
-        node_strong_may_vote(node, task)) {
-        node_replica_stored(node, task, status);
-        return;
-    }
-    task->row.is_last = true;
-    node_task_load(node, task);
-}
-
-/* Handles a copy from another owner or a former one. If it is newer, a round repairs the key. */
-static void acceptor_repair(struct node *node, struct node_task *task, uint64_t version,
-                            const struct hash16 *before)
-{
-    uint64_t ours = crdt_order_version(&node->object_a);
-    enum status status = STATUS_OK;
-
-    if (task->kind == TASK_MERGE && task->row.is_last && ours < version) {
-        node_task_go(task, STEP_WRITE);
-        status = node_write_object(node, task, blob_slice(task->object), &node->object_b, before);
-        if (status != STATUS_OK)
-            node_replica_stored(node, task, status);
-        return;
-    }
-    if (ours > version)
-        node_retain_copy(node, task, blob_slice(task->object), &node->object_a);
-    if (ours >= version ||
-        (ours > 0 && node_op_is_of_log(&task->op) && node_strong_may_vote(node, task) &&
-         node_log_is_followed(node, task->op.key)))
-        node_replica_stored(node, task, STATUS_OK);
-    else
-        node_strong_enqueue(node, task, version);
-}
+/* --- accepting */
 
 static enum status acceptor_may_accept(struct node *node, struct node_task *task, uint64_t version)
 {
@@ -188,7 +151,8 @@ static void acceptor_accept(struct node *node, struct node_task *task, enum stat
         status = STATUS_BAD;
     version = status == STATUS_OK ? crdt_order_version(theirs) : 0;
     if (task->kind != TASK_PUT && status == STATUS_OK) {
-        acceptor_repair(node, task, version, &before);
+        if (!node_strong_repair(node, task, version, &before))
+            node_strong_enqueue(node, task, version);
         return;
     }
     if (status == STATUS_OK)

@@ -57,6 +57,13 @@ uint64_t node_strong_promised(struct node *node, const struct node_task *task);
 /* Stores a proposed version, which is decoded in node->object_b. */
 enum status node_strong_accept(struct node *node, struct node_task *task, struct slice bytes,
                                const struct hash16 *before);
+
+/* --- node_strong_repair.c */
+
+/* Handles a copy with this version, which is decoded in object_b. The local row is in object_a.
+ * False: a round has to repair the key. */
+bool node_strong_repair(struct node *node, struct node_task *task, uint64_t version,
+                        const struct hash16 *before);
 /* Handles the failure of a round that was to repair this peer's row. */
 void node_strong_copy_failed(struct node *node, struct node_task *task, enum status status);
 
@@ -264,7 +271,6 @@ void node_strong_pin(struct node *node, const struct node_task *round);
 
 /* --- node_strong_state.c */
 
-#define CHOSEN_SLOTS 65536u /* keys for which this peer can skip the prepare phase */
 /* A version that a quorum accepted from this peer. For a transaction record without a version, it
  * is the ballot that a quorum has promised. */
 struct strong_chosen {
@@ -273,7 +279,10 @@ struct strong_chosen {
 struct node_strong {
     struct map rounds;        /* row key -> TASK_ROUND */
     struct list awaiting_all; /* tasks: node_strong_all.c */
-    struct strong_chosen chosen[CHOSEN_SLOTS];
+    struct strong_chosen
+        *chosen; /* owned: the keys for which this peer can skip the prepare phase */
+    uint32_t chosen_slots;
+    uint32_t chosen_evicted; /* since the table was last enlarged */
     struct strong_proposers proposers;
     struct strong_contended contended[CONTENDED_SLOTS];
 };
@@ -290,6 +299,9 @@ void node_strong_set_chosen(struct node *node, const struct node_task *task, uin
 /* Returns whether a slot lets this peer continue from `version` of a row, under the same ballot. */
 bool node_strong_is_chosen(const struct node *node, const struct strong_chosen *chosen,
                            uint64_t row, uint64_t version);
+/* Doubles the table of those slots while it evicts many keys, as far as the memory budget allows.
+ */
+void node_strong_grow_chosen(struct node *node);
 /* Returns a new ballot above `floor`. */
 uint64_t node_strong_ballot(struct node *node, uint64_t floor);
 /* Returns a timestamp above all that were garbage collected from the task's partition. */

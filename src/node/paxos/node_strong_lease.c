@@ -230,19 +230,15 @@ void node_leases_elapsed(struct node *node, const struct node_task *task, struct
     }
 }
 
-/* Sets the bit of each partition that has a table with leases. */
-static void node_leases_mark(struct node *node, uint8_t *partitions)
+/* After a start, no other peer may be left that counts the time of a lease. */
+static void node_leases_mark(struct node *node, struct buffer *prefixes)
 {
     const struct map_entry *at = NULL;
-    struct slice row_key, ns, key;
-    uint64_t prefix;
+    struct slice row_key;
 
     while (node->state.leases && (at = map_next(&node->state.leases->tables, at, &row_key, NULL)))
-        if (store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK) {
-            uint32_t partition = place_partition(node->place, prefix);
-
-            bitmap_set(partitions, partition);
-        }
+        if (!buffer_append(prefixes, row_key.data, HASH_PREFIX_SIZE))
+            ensure_unreachable();
 }
 
 /* Proposes to revoke leases. No task waits for the reply: the next version of the row shows it. */
@@ -346,8 +342,9 @@ static void node_leases_tick(struct node *node)
 static void leases_row_queued(struct node *node, struct node_write *write, struct slice row_key,
                               const struct crdt_object *object)
 {
-    (void)write;
     node_leases_seen(node, row_key, object);
+    write->needs_count = node->state.leases && node->state.leases->tables.count > 0 &&
+                         map_get(&node->state.leases->tables, row_key);
 }
 
 static void leases_show(struct node *node, struct result_cluster *status)

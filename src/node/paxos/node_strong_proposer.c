@@ -10,10 +10,7 @@
  * STORE_CHUNKS and CHUNKS_STORED before ACCEPT.
  *
  * The phases use the quorums and messages of ordinary reads and writes. node_strong_round.c
- * queues the requests, and starts and retries the attempts.
- *
- * Only rounds write the rows of strong keys. Even a repair is a round, because copying a version
- * that one acceptor holds would make it look chosen. */
+ * queues the requests, and starts and retries the attempts. */
 #include "node_strong_impl.h"
 
 #define LOCAL_POLLS_MAX 8u /* checks of a lock in the local row, before a quorum is asked */
@@ -450,7 +447,7 @@ void node_strong_quorum_done(struct node *node, struct node_task *round,
         struct node_outcome outcome = {0};
 
         if (round->round.phase == ROUND_ACCEPT && !node_space_is_together(node, round->op.ns)) {
-            *chosen = (struct strong_chosen){row, round->round.version, round->round.layout};
+            node_strong_set_chosen(node, round, round->round.version, round->round.layout);
             if (node_strong_hand_over(node, round))
                 chosen->row = 0;
         }

@@ -321,10 +321,13 @@ static void node_strong_close(struct node *node)
 
     while (node->state.strong && (at = map_next(&node->state.strong->rounds, at, NULL, &round)))
         node_chunks_free(round);
-    if (node->state.strong)
+    if (node->state.strong) {
         map_close(&node->state.strong->rounds);
+        free(node->state.strong->chosen);
+    }
     free(node->state.strong);
     node->state.strong = NULL;
 }
 
-const struct node_subsystem node_strong_subsystem = {.close = node_strong_close};
+const struct node_subsystem node_strong_subsystem = {.close = node_strong_close,
+                                                     .tick = node_strong_grow_chosen};

@@ -4,15 +4,66 @@
 
 #include "node_strong_impl.h"
 
+#define CHOSEN_SLOTS_MIN 65536u
+#define CHOSEN_SLOTS_MAX                                                                           \
+    (1u << 22) /* enlarging the table stops the event loop for milliseconds                        \
+                */
+#define CHOSEN_WAYS 4u
+#define CHOSEN_EVICTED_PART 64u
+#define CHOSEN_PART 3u
 #define BALLOT_LEFT (CRDT_ONCE_MAX + 1u) /* versions that one batch may use */
 
 struct node_strong *node_strong_state(struct node *node)
 {
-    if (!node->state.strong && (node->state.strong = calloc(1, sizeof(*node->state.strong)))) {
-        map_init(&node->state.strong->rounds, node->tasks.capacity, node->founding.hash_seed);
-        list_init(&node->state.strong->awaiting_all);
+    struct node_strong *strong = node->state.strong;
+
+    if (strong || !(strong = calloc(1, sizeof(*strong))))
+        return strong;
+    strong->chosen_slots = CHOSEN_SLOTS_MIN;
+    strong->chosen = calloc(CHOSEN_SLOTS_MIN, sizeof(*strong->chosen));
+    if (!strong->chosen) {
+        free(strong);
+        return NULL;
     }
-    return node->state.strong;
+    map_init(&strong->rounds, node->tasks.capacity, node->founding.hash_seed);
+    list_init(&strong->awaiting_all);
+    return node->state.strong = strong;
+}
+
+/* Returns the slot that holds a row, or else an unused one, or else the one to be evicted. */
+static struct strong_chosen *chosen_find(const struct node *node, struct strong_chosen *table,
+                                         uint32_t slots, uint64_t row)
+{
+    struct strong_chosen *set = &table[row % (slots / CHOSEN_WAYS) * CHOSEN_WAYS];
+    struct strong_chosen *found = &set[(row >> 32) % CHOSEN_WAYS];
+
+    array_each (struct strong_chosen, slot, set, CHOSEN_WAYS) {
+        if (slot->row == row)
+            return slot;
+        if (slot->row == 0 || slot->layout != place_layout(node->place))
+            found = slot;
+    }
+    return found;
+}
+
+void node_strong_grow_chosen(struct node *node)
+{
+    struct node_strong *strong = node->state.strong;
+    uint32_t slots = strong ? 2 * strong->chosen_slots : 0;
+    struct strong_chosen *larger;
+
+    if (!strong || strong->chosen_evicted < strong->chosen_slots / CHOSEN_EVICTED_PART ||
+        slots > CHOSEN_SLOTS_MAX ||
+        slots * sizeof(*larger) > node_cache_limit(node) / CHOSEN_PART ||
+        !(larger = calloc(slots, sizeof(*larger))))
+        return;
+    array_each (const struct strong_chosen, slot, strong->chosen, strong->chosen_slots)
+        if (slot->row != 0)
+            *chosen_find(node, larger, slots, slot->row) = *slot;
+    free(strong->chosen);
+    strong->chosen = larger;
+    strong->chosen_slots = slots;
+    strong->chosen_evicted = 0;
 }
 
 uint64_t node_strong_row_id(const struct node *node, const struct node_task *task)
@@ -26,7 +77,7 @@ struct strong_chosen *node_strong_chosen(struct node *node, const struct node_ta
                                          uint64_t *row)
 {
     *row = node_strong_row_id(node, round);
-    return &node->state.strong->chosen[*row % CHOSEN_SLOTS];
+    return chosen_find(node, node->state.strong->chosen, node->state.strong->chosen_slots, *row);
 }
 
 void node_strong_set_chosen(struct node *node, const struct node_task *task, uint64_t version,
@@ -36,8 +87,11 @@ void node_strong_set_chosen(struct node *node, const struct node_task *task, uin
     struct strong_chosen *chosen =
         node_strong_state(node) ? node_strong_chosen(node, task, &row) : NULL;
 
-    if (chosen)
-        *chosen = (struct strong_chosen){row, version, layout};
+    if (!chosen)
+        return;
+    node->state.strong->chosen_evicted +=
+        chosen->row != 0 && chosen->row != row && chosen->layout == layout;
+    *chosen = (struct strong_chosen){row, version, layout};
 }
 
 bool node_strong_is_chosen(const struct node *node, const struct strong_chosen *chosen,

@@ -1,8 +1,8 @@
 /* node_sql_fetch.c: the slow way to read a namespace, which works wherever a client's read does.
  * The entry peer fetches the rows itself and maps them. It scans the partitions whose replicas
- * differ, are too old, or are in another cell, and all for a query of the past. It reads single
- * keys that a statement or an index names, and strong keys whose stored row may not be what a
- * client would see. */
+ * differ, are too old, or are in another cell, and all for a query of the past with many keys. It
+ * reads single keys that a statement, an index or a listing names, and strong keys whose stored row
+ * may not be what a client would see. */
 #include "node_sql_impl.h"
 #include "rows.h"
 

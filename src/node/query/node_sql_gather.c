@@ -18,7 +18,8 @@
 #define BARRIER_US INSTANT_S(20)
 #define STALLS_MAX 7u
 #define TRIES_MIN 3u
-#define BLOCKS 48u /* of consecutive partitions that prefer the same mapper, to save seeks */
+#define ROWS_PER_READ 64u /* a scan passes so many rows in the time of one quorum read */
+#define BLOCKS 48u        /* of consecutive partitions that prefer the same mapper, to save seeks */
 
 /* --- requests */
 
@@ -480,7 +481,70 @@ static bool gathering_waits(struct node *node, struct sql_run *run)
     return barrier->status != STATUS_OK;
 }
 
-/* Starts the lookup in an index, if the query can use one. */
+/* --- listing the keys of a past time */
+
+/* Returns up to how many keys it costs less to read them one by one than to scan all partitions.
+ * A scan reads every row of the store, and takes a request wherever the owners change. */
+static uint64_t gathering_list_max(struct node *node, const struct sql_gathering *gathering)
+{
+    uint32_t last = node_gather_last(node, gathering->first);
+
+    return instant_min(SQL_CANDIDATES_MAX,
+                       node->keys / ROWS_PER_READ +
+                           (last + 1 < gathering->first + gathering->count ? gathering->count : 0));
+}
+
+static void gathering_list(struct node *node, struct sql_run *run, struct slice after);
+
+/* After any failure, the partitions are scanned instead. */
+static void gathering_listed(struct node *node, struct node_task *child,
+                             const struct node_outcome *outcome)
+{
+    struct sql_run *run = node_run_find(node, child->parent);
+    const struct result_scan *page = outcome->status == STATUS_OK ? outcome->page : NULL;
+    bool is_ok = run && page;
+    const struct map_entry *at = NULL;
+    struct slice name;
+    void *value;
+
+    for (uint32_t i = 0; is_ok && i < page->item_count; i++)
+        is_ok = map_put(&run->gathering.candidates, page->items[i].key, run) == STATUS_OK;
+    node_task_end(node, child);
+    node_wake_by(node, SUBSYSTEM_SQL, node->now);
+    if (run)
+        run->gathering.is_listing = false;
+    if (!is_ok || run->gathering.candidates.count > gathering_list_max(node, &run->gathering))
+        return;
+    if (page->is_truncated) {
+        gathering_list(node, run, page->items[page->item_count - 1].key);
+        return;
+    }
+    gathering_only_keys(run);
+    while ((at = map_next(&run->gathering.candidates, at, &name, &value)))
+        gathering_add_key(node, run, name);
+}
+
+static void gathering_list(struct node *node, struct sql_run *run, struct slice after)
+{
+    struct op op = {.kind = OP_LIST,
+                    .consistency = CONSISTENCY_QUORUM,
+                    .ns = run->query->gather.ns,
+                    .at = run->op.at,
+                    .trace = run->op.trace,
+                    .list = {.after = after, .limit = LIST_LIMIT_DEFAULT}};
+    struct node_task *child = node_own_task(node, &op, node->now);
+
+    if (!child)
+        return;
+    node_task_timed(node, child, node->config.request_timeout_ms);
+    node_task_child(child, gathering_listed, run->gathering.id, 0);
+    child->retry.is_enabled = run->gathering.is_listing = true;
+    node_task_begin(node, child);
+}
+
+/* --- starting */
+
+/* Starts the lookup in an index or the listing, if the query can use one. */
 static void gathering_start(struct node *node, struct sql_run *run)
 {
     const struct sql_gather *gather = &run->query->gather;
@@ -490,6 +554,9 @@ static void gathering_start(struct node *node, struct sql_run *run)
     if (!gather->has_keys && term.size > 0 && run->op.at == 0 &&
         place_cell(node->place)->epoch == 0)
         gathering_begin_lookup(node, run, term);
+    else if (!gather->has_keys && run->op.at != 0 && place_cell(node->place)->epoch == 0 &&
+             node_sql_space(node, gather->ns).keys < gathering_list_max(node, &run->gathering))
+        gathering_list(node, run, SLICE_NONE);
 }
 
 bool node_gathering_step(struct node *node, struct sql_run *run)
@@ -505,6 +572,8 @@ bool node_gathering_step(struct node *node, struct sql_run *run)
         return false;
     if (!gathering->is_started)
         gathering_start(node, run);
+    if (gathering->is_listing)
+        return false;
     if (gathering->open > 0)
         gathering_expire(node, run);
     if (gathering->stage == STAGE_INDEX)

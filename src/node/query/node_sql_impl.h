@@ -76,6 +76,7 @@ struct sql_gathering {
     struct sql_slot *slots;
     struct node_barrier barrier;
     bool is_started; /* it has passed its first barrier, or needs none */
+    bool is_listing; /* it waits for a page of the keys at a past time */
     /* the round */
     enum { STAGE_IDLE, STAGE_INDEX, STAGE_DIGESTS, STAGE_MAPS } stage;
     uint64_t request, layout;

@@ -357,7 +357,8 @@ static void run_start(struct node *node, struct sql_run *run)
     node_index_names(&node->state.sql->indexes, &run->names);
     index_size = run->names.size;
     while ((at = map_next(node_sizes_by_name(node), at, &name, &value)))
-        names_add(&run->names, name);
+        if (((const struct node_size *)value)->bytes != 0)
+            names_add(&run->names, name);
     if (run->names.size > 0) {
         run->query->indexes = slice_of(run->names.data, index_size);
         run->query->namespaces =

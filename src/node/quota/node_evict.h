@@ -58,6 +58,7 @@ struct evictor {
     uint8_t ns[NS_SIZE_MAX], ns_size;
     bool is_active;  /* all peers support it, and the namespace has no history and is not moving */
     bool is_partial; /* the index was full, so it is only a sample of the keys */
+    bool is_emptied; /* the next count must fill the index again */
     struct evict_index index;
     uint32_t cursor;       /* the slot at which the next sample begins */
     uint64_t *pinned;      /* owned: the bytes of protected keys in each partition */

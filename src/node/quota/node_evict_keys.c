@@ -138,6 +138,6 @@ void node_evict_refill(struct node *node, struct evictor *evictor)
     *index = (struct evict_index){.capacity_max = index->capacity_max};
     memset(evictor->pinned, 0, place_partition_max(node->place) * sizeof(*evictor->pinned));
     evictor->is_partial = false;
-    quotas->is_due = true;
+    quotas->is_due = evictor->is_emptied = true;
     quotas->walk.partition = (uint32_t)prng_below(&node->prng, place_partition_max(node->place));
 }

@@ -61,26 +61,49 @@ void node_quota_recount(struct node *node, uint32_t partition)
 
 /* --- a partition */
 
-/* Counts everything that is there: the partitions that hold a row. */
+/* Returns whether a namespace that has to be read may have rows of a replica class. */
+static bool count_needs_class(struct node *node, unsigned class)
+{
+    bool may_store = false;
+
+    place_spaces_each (record, node->spaces) {
+        struct slice ns = slice_of(record->name, record->name_size);
+        const struct node_quota *quota = node_quota_of(node, ns);
+
+        if (quota && (!quota->is_counted || (quota->evictor && quota->evictor->is_emptied)))
+            node_ask_hooks(may_store, may_store, node, ns, class);
+        if (may_store)
+            return true;
+    }
+    return false;
+}
+
+/* Counts the partitions that may hold rows of such namespaces. */
 static void count_all(struct node *node)
 {
     struct node_quotas *quotas = node->state.quotas;
     uint32_t partitions = place_partition_max(node->place);
+    bool is_needed[PREFIX_CLASSES];
 
+    for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
+        is_needed[class] = count_needs_class(node, class);
     if (quotas->walk.is_running)
         node_quota_recount(node, quotas->walk.partition);
     quotas->is_due = false;
     node_walk_stop(node, &quotas->walk);
-    for (uint32_t i = 0; i < quotas->count; i++)
-        if (!quotas->items[i].is_counted) {
-            memset(quotas->items[i].bytes, 0, partitions * sizeof(uint64_t));
-            quotas->items[i].part = 0;
+    array_each (struct node_quota, quota, quotas->items, quotas->count) {
+        if (quota->evictor)
+            quota->evictor->is_emptied = false;
+        if (!quota->is_counted) {
+            memset(quota->bytes, 0, partitions * sizeof(uint64_t));
+            quota->part = 0;
         }
+    }
     for (uint32_t p = 0; p < partitions; p++) {
         uint32_t rows;
 
         (void)sync_fingerprint(node->sync, p, &rows);
-        if (rows > 0)
+        if (rows > 0 && is_needed[place_partition_class(node->place, p)])
             node_quota_recount(node, p);
     }
 }
@@ -114,7 +137,7 @@ static bool count_row(struct node *node, const struct store_row *stored)
 
     if (!quota)
         return true;
-    row.after = count_bytes(quota, row.key, row.key.size + stored->value.size,
+    row.after = count_bytes(quota, row.key, store_row_size(stored),
                             is_valid && crdt_object_is_dead(object, 0));
     if (is_valid && row.after > 0)
         node_evict_found(node, quota->evictor, &row, object);
@@ -139,8 +162,11 @@ static void count_end(struct node *node, enum status status)
 
 void node_quota_count(struct node *node)
 {
-    static const struct walk_kind kind = {
-        .family = STORE_OBJ, .row = count_row, .end = count_end, .noted = count_noted};
+    static const struct walk_kind kind = {.family = STORE_OBJ,
+                                          .is_brief = true,
+                                          .row = count_row,
+                                          .end = count_end,
+                                          .noted = count_noted};
     struct node_quotas *quotas = node->state.quotas;
     uint32_t partitions = place_partition_max(node->place);
 

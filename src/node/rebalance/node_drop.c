@@ -53,6 +53,7 @@ static enum status drop_row(struct node *node, struct slice row_key, size_t size
     write->was_split = node_object_has_conflict(&node->object_a);
     write->after = (struct hash16){{0}};
     write->bytes = write->had_bytes = row_key.size + size;
+    node_journal_write(node, write, row_key);
     node_actor_end(node, write->partition);
     node->state.handoffs->drop_open++;
     return STATUS_OK;
@@ -133,7 +134,8 @@ static uint32_t drop_rows(struct node *node, struct node_handoff *handoff,
             break;
         }
         fingerprint = crdt_object_fingerprint(node->founding.hash_seed, row->key, &node->object_a);
-        if (drop_row(node, row->key, row->value.size, &fingerprint) != STATUS_OK)
+        if (drop_row(node, row->key, store_row_size(row) - row->key.size, &fingerprint) !=
+            STATUS_OK)
             break;
     }
     return count;
@@ -190,7 +192,7 @@ static void drop_read(struct node *node, struct node_handoff *handoff, uint32_t 
 
     range.rows_max = rows;
     range.bytes_max = DROP_BYTES_MAX;
-    range.is_passing = true;
+    range.is_passing = range.is_brief = true;
     handoff->is_resumed = handoffs->drop_after && handoffs->drop_after_token == handoff->token;
     if (handoff->is_resumed)
         range.from = node_key_after(node, blob_slice(handoffs->drop_after));

@@ -11,11 +11,12 @@
  *   pulled  one that another owner gives us is carried, not stored: then it counts as held
  *
  * A sweep begins when classes change, at a start, and when a commit that was under way at a change
- * turns out to be a misplaced row; new ones are refused (node_write_object). What a former owner
- * has left goes to the owners first, who know by its number whether it is too old (node_handoff.c).
- * Where there are none any more, and with a peer that was away too long to be trusted (in recovery,
- * or forgotten), it may be older than anybody's memory of it: it is deleted and not carried;
- * whatever was acknowledged, others have.
+ * turns out to be a misplaced row; new ones are refused (node_write_object). It reads nothing if
+ * the counts of rows show that none is misplaced (node_sizes.c). What a former owner has left goes
+ * to the owners first, who know by its number whether it is too old (node_handoff.c). Where there
+ * are none any more, and with a peer that was away too long to be trusted (in recovery, or
+ * forgotten), it may be older than anybody's memory of it: it is deleted and not carried; whatever
+ * was acknowledged, others have.
  *
  * A namespace that moves to another placement has all its keys in such rows. Each of them is
  * carried unless this peer was forgotten, and the move ends when all peers have swept. */
@@ -201,8 +202,10 @@ static bool misplaced_row(struct node *node, const struct store_row *row)
     struct slice body;
     bool is_mine;
 
-    if (!node_row_is_misplaced(node, row->key) ||
-        store_record_open(STORE_OBJ, row->key, row->value, &body) != STATUS_OK ||
+    if (!node_row_is_misplaced(node, row->key))
+        return true;
+    misplaced->is_failed |= row->full_size != 0; /* its namespace has changed during the sweep */
+    if (row->full_size || store_record_open(STORE_OBJ, row->key, row->value, &body) != STATUS_OK ||
         crdt_object_decode(body, &node->object_a) != STATUS_OK)
         return true; /* of a damaged row the others have copies */
     if (store_pending_get(node->pending, row->key) || misplaced_lacks_settings(node, row->key)) {
@@ -256,11 +259,19 @@ static void misplaced_begin(struct node *node)
                                           .may_read = misplaced_may_work,
                                           .pause = misplaced_pause};
     struct node_misplaced *misplaced = node->state.misplaced;
+    struct slice only;
+    bool has_rows = node_sizes_may_be_misplaced(node, &only);
 
+    if (only.size > 0)
+        memcpy(misplaced->only, only.data, only.size);
+    misplaced->walk.whole = slice_of(misplaced->only, only.size);
     misplaced->is_due = misplaced->is_failed = false;
     misplaced->is_sweeping = true;
     misplaced->serial++;
-    node_walk_start(node, &misplaced->walk, &kind, WALK_ALL, 0);
+    if (has_rows)
+        node_walk_start(node, &misplaced->walk, &kind, WALK_ALL, 0);
+    else
+        node_walk_stop(node, &misplaced->walk);
 }
 
 static void misplaced_finish(struct node *node)

@@ -9,10 +9,11 @@ struct node_misplaced {
     uint64_t swept; /* version that was complete when a sweep last ended with nothing left */
     bool is_due;    /* a sweep has to begin (again): something changed */
     bool is_sweeping, is_failed;
-    uint32_t serial;       /* of the sweep: names it in carries */
-    uint32_t open;         /* rows being carried, those of anti-entropy too */
-    struct node_walk walk; /* of the sweep */
-    instant ask_at;        /* not before, whether the others have swept */
+    uint32_t serial;           /* of the sweep: names it in carries */
+    uint32_t open;             /* rows being carried, those of anti-entropy too */
+    struct node_walk walk;     /* of the sweep */
+    uint8_t only[NS_SIZE_MAX]; /* for walk.whole */
+    instant ask_at;            /* not before, whether the others have swept */
 };
 
 #endif

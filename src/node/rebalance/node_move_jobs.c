@@ -55,7 +55,7 @@ static void job_count(struct node *node, enum place_state state, struct result_j
                       struct job_sample *sample)
 {
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
-        bool is_base;
+        bool is_base, is_pulled;
         int rank;
         struct place_owners owners = place_owners(node->place, p);
 
@@ -70,8 +70,12 @@ static void job_count(struct node *node, enum place_state state, struct result_j
         job->parts_done += node_move_is_whole(node, p, state);
         if (state == PLACE_GONE && is_base)
             continue;
+        is_pulled = node_marks_count(&node->state.move->pulled[p]) > 0;
+        /* Empty partitions are all done at once, and say nothing about the others. */
+        if (is_pulled && sync_sum_get(node->sync, p).count == 0)
+            continue;
         sample->lacking++;
-        sample->pulled += node_marks_count(&node->state.move->pulled[p]) > 0;
+        sample->pulled += is_pulled;
     }
 }
 

@@ -43,7 +43,10 @@ struct node_rounds {
     struct node_take takes[SYNC_ROUNDS_MAX];
     struct node_batch batches[NODE_BATCHES_MAX];
     const struct node_listed *listed; /* NULL: none */
-    uint32_t asked_seen;              /* node->asked at the last check */
+    instant paced_at;                 /* when the load of clients was last measured */
+    uint64_t busy_us;                 /* node_busy_us then */
+    uint32_t asked;                   /* node->asked then */
+    uint64_t busy_percent;            /* the result */
     uint64_t taken;                   /* bytes of rows merged from other owners since the start */
 };
 

@@ -66,6 +66,8 @@ void node_row_quarantine(struct node *node, struct slice row_key)
     }
     row->row_key = blob_keep(row_key);
     row->again = node->now;
+    row->is_sized = node->phase == NODE_OPEN &&
+                    !node_recount_is_unknown(node, place_partition(node->place, prefix));
     if (map_put(&node->quarantined, row_key, row) != STATUS_OK)
         ensure_unreachable(); /* as many places as rows */
     list_push_back(&node->state.quarantine->rows, &row->in_rows);
@@ -80,6 +82,26 @@ static void quarantine_row_stored(struct node *node, const struct node_write *wr
     (void)write;
     if (row && status == STATUS_OK)
         row->is_counted = true;
+}
+
+static void quarantine_row_counted(struct node *node, struct slice row_key,
+                                   const struct crdt_object *object)
+{
+    struct node_quarantined *row = quarantine_find(node, row_key);
+
+    (void)object;
+    if (row)
+        row->is_counted = true;
+}
+
+bool node_quarantine_take_size(struct node *node, struct slice row_key)
+{
+    struct node_quarantined *row = quarantine_find(node, row_key);
+    bool is_sized = row && row->is_sized;
+
+    if (row)
+        row->is_sized = false;
+    return is_sized;
 }
 
 static void quarantine_release(struct node *node, struct node_quarantined *row)
@@ -102,6 +124,8 @@ void node_quarantine_ended(struct node *node, struct node_task *task, enum statu
         node_trace(node, TRACE_ROW_MENDED, task->hash_prefix, task->object->size, 0);
         quarantine_release(node, row);
     } else if (row) {
+        list_remove(&row->in_rows); /* so that it does not starve the rows after it */
+        list_push_back(&node->state.quarantine->rows, &row->in_rows);
         row->is_asked = false;
         row->again = node->now + QUARANTINE_AGAIN_US;
     }
@@ -139,6 +163,38 @@ static void quarantine_delete(struct node *node, struct slice row_key)
     node_write_rows(node, rows, index_key.size > 0 ? 2 : 1);
 }
 
+/* Such a row would stop the recovery, or could never be written again: a Paxos round has to read
+ * it. */
+static bool quarantine_is_hopeless(struct node *node, struct slice row_key)
+{
+    struct place_owners owners =
+        place_owners(node->place, place_partition(node->place, bytes_load_u64(row_key.data)));
+    struct slice ns;
+
+    if (!quarantine_find(node, row_key))
+        return node->is_recovering;
+    return owners.base_count == 1 && place_owners_find(&owners, node->self) >= 0 &&
+           owners.peers[place_owners_find(&owners, node->self)].is_base &&
+           node_row_namespace(row_key, &ns) && node_is_ordered(node, ns);
+}
+
+void node_quarantine_found(struct node *node, struct slice row_key)
+{
+    node_row_quarantine(node, row_key);
+    if (node->is_read_only || store_pending_get(node->pending, row_key) ||
+        !quarantine_is_hopeless(node, row_key))
+        return;
+    if (!node->is_recovering) { /* the count after the reopening finds the row again */
+        node_lack_damaged(node);
+        node_store_reopen(node);
+        return;
+    }
+    if (!node->state.quarantine->has_deleted)
+        node_lack_damaged(node);
+    node->state.quarantine->has_deleted = true;
+    quarantine_delete(node, row_key);
+}
+
 /* Nobody to ask: the row is lost, until somebody writes it again. */
 static void quarantine_alone(struct node *node, struct node_quarantined *row)
 {
@@ -147,7 +203,8 @@ static void quarantine_alone(struct node *node, struct node_quarantined *row)
 
     if (status == STATUS_MISSING)
         quarantine_delete(node, blob_slice(row->row_key));
-    if (status == STATUS_OK || status == STATUS_MISSING) {
+    if (status == STATUS_OK || status == STATUS_MISSING ||
+        (status == STATUS_COLD && row->is_counted)) {
         quarantine_release(node, row);
         return;
     }
@@ -289,4 +346,5 @@ const struct node_subsystem node_quarantine_subsystem = {.state_size =
                                                          .close = quarantine_close,
                                                          .timer = node_quarantine_tick,
                                                          .row_stored = quarantine_row_stored,
+                                                         .row_counted = quarantine_row_counted,
                                                          .row_corrupt = node_row_quarantine};

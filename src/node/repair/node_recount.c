@@ -1,6 +1,6 @@
 /* node_recount.c: the sum of a partition counted from its rows. Sums are kept up by commits, each
  * taking the old fingerprint out and putting the new one in. Two things break that: nobody knows
- * any more what the fingerprint of a damaged row was; and a process that died left no sums behind
+ * any more what the fingerprint of a damaged row was; and a start may find no valid checkpoint
  * (node_sums.c). So partitions are counted one after the other, while they are written to.
  *
  * Until every partition is counted after an opening this peer serves, but compares itself with
@@ -38,9 +38,20 @@ bool node_recount_is_due(const struct node *node, uint32_t partition)
            node_recount_is_running(node, partition);
 }
 
+bool node_recount_has_work(const struct node *node)
+{
+    const struct node_recount *recount = node->state.recount;
+    bool has_work = recount->walk.is_running;
+
+    for (uint32_t i = 0; i < sizeof(recount->wanted); i++)
+        has_work |= recount->wanted[i] != 0;
+    return has_work;
+}
+
 /* A row of a partition is damaged: it is counted again, and what we wrote to it is lost. */
 void node_recount(struct node *node, uint32_t partition)
 {
+    node_sums_void(node);
     node_actor_end(node, partition);
     node_quota_recount(node, partition);
     node_recount_want(node, partition);
@@ -55,7 +66,8 @@ void node_recount_reset(struct node *node)
     node_conflicts_reset(node);
     memset(recount->wanted, 0, sizeof(recount->wanted));
     memset(recount->unknown, 0, sizeof(recount->unknown));
-    node->unknown_count = recount->pages = 0;
+    node->unknown_count = 0;
+    node_sums_reset(node);
     node_wake(node, SUBSYSTEM_RECOUNT, INSTANT_NEVER);
 }
 
@@ -64,7 +76,9 @@ void node_recount_all(struct node *node)
     node_recount_reset(node);
     sync_reset(node->sync);
     node->keys = node->bytes = node->siblings = 0;
-    node_sizes_reset(node, true);
+    node_sizes_reset(node);
+    if (node->history.count > 0)
+        node_gc_recall_history(node);
     for (uint32_t p = 0; p < place_partition_max(node->place); p++) {
         bitmap_set(node->state.recount->unknown, p);
         node->unknown_count++;
@@ -79,25 +93,27 @@ void node_recount_all(struct node *node)
 /* The size of a row before a write, and after it. */
 static struct node_row_size recount_before(const struct node_write *write)
 {
-    return (struct node_row_size){write->was_dead ? 0 : write->had_bytes, write->had_gone};
+    return (struct node_row_size){write->had_before, write->was_dead ? 0 : write->had_bytes,
+                                  write->had_gone};
 }
 
 static struct node_row_size recount_after(const struct node_write *write)
 {
-    return (struct node_row_size){write->is_delete || write->is_dead ? 0 : write->bytes,
-                                  write->gone};
+    return (struct node_row_size){
+        !write->is_delete, write->is_delete || write->is_dead ? 0 : write->bytes, write->gone};
 }
 
 static void recount_add(struct node *node, struct slice row_key, const struct walk_note *row)
 {
     static const struct hash16 none;
 
-    sync_count_change(node->sync, &none, &row->fingerprint);
+    sync_count_change(node->sync, sync_position(row_key), &none, &row->fingerprint);
+    node->state.recount->bytes += row->bytes;
     node->state.recount->dead += row->is_dead;
     node->state.recount->split += row->is_split;
-    if (node_sizes_lack(node, node->state.recount->walk.partition))
+    if (node_recount_is_unknown(node, node->state.recount->walk.partition))
         node_sizes_row(node, row_key, (struct node_row_size){0},
-                       (struct node_row_size){row->is_dead ? 0 : row->bytes, row->gone});
+                       (struct node_row_size){true, row->is_dead ? 0 : row->bytes, row->gone});
 }
 
 static bool recount_row(struct node *node, const struct store_row *row)
@@ -106,11 +122,15 @@ static bool recount_row(struct node *node, const struct store_row *row)
     struct crdt_object *object = &node->object_a;
     struct walk_note found = {.bytes = row->key.size + row->value.size};
 
-    recount->bytes += found.bytes;
     if (node_walk_is_noted(&recount->walk, row->key))
         return true;
     if (!node_row_decode(row, object)) {
-        node_row_quarantine(node, row->key);
+        if (node_recount_is_unknown(node, recount->walk.partition)) { /* its deletion will count */
+            node_sizes_row(node, row->key, (struct node_row_size){0},
+                           (struct node_row_size){.exists = true});
+            (void)node_quarantine_take_size(node, row->key);
+        }
+        node_quarantine_found(node, row->key);
         return true;
     }
     found.fingerprint = crdt_object_fingerprint(node->founding.hash_seed, row->key, object);
@@ -120,7 +140,7 @@ static bool recount_row(struct node *node, const struct store_row *row)
     if (found.is_split)
         node_conflicts_note(node, row->key, row->value);
     recount_add(node, row->key, &found);
-    node_gc_note(node, recount->walk.partition, object);
+    node_gc_note(node, row->key, object);
     node_call_hooks(row_scanned, node, row->key, object);
     node_call_hooks(row_counted, node, row->key, object);
     return true;
@@ -132,6 +152,7 @@ static bool recount_row(struct node *node, const struct store_row *row)
 static void recount_complete(struct node *node)
 {
     node->state.scrub->verified_at = node->now; /* every row was read */
+    node->state.scrub->earlier_s = 0;
     node_trace(node, TRACE_RECOUNTED_ALL, node->keys, 0, 0);
     node_move_wake(node);
 }
@@ -152,7 +173,6 @@ static void recount_end(struct node *node)
     node->siblings += was_unknown ? recount->split : 0;
     bitmap_clear(recount->unknown, p);
     node->unknown_count -= was_unknown;
-    node_sizes_counted(node, p);
     node_trace(node, TRACE_RECOUNTED, p, before, after);
     if (was_unknown && node->unknown_count == 0)
         recount_complete(node);
@@ -208,10 +228,10 @@ bool node_recount_is_unknown(const struct node *node, uint32_t partition)
     return bitmap_has(node->state.recount->unknown, partition);
 }
 
-static void recount_totals(struct node *node, const struct node_write *done)
+static void recount_totals(struct node *node, const struct node_write *done, struct slice row_key)
 {
     ensure(done->partition < place_partition_max(node->place));
-    sync_change(node->sync, done->partition, &done->before, &done->after);
+    sync_change(node->sync, done->partition, sync_position(row_key), &done->before, &done->after);
     sync_dead_add(node->sync, done->partition, (int)done->is_dead - (int)done->was_dead);
     node->siblings += done->is_split;
     node->siblings -= done->was_split && node->siblings > 0;
@@ -225,6 +245,12 @@ static void recount_totals(struct node *node, const struct node_write *done)
     }
 }
 
+void node_recount_replay(struct node *node, const struct node_write *change, struct slice row_key)
+{
+    node_sizes_row(node, row_key, recount_before(change), recount_after(change));
+    recount_totals(node, change, row_key);
+}
+
 static void recount_row_stored(struct node *node, const struct node_write *write,
                                struct slice row_key, enum status status)
 {
@@ -235,15 +261,19 @@ static void recount_row_stored(struct node *node, const struct node_write *write
         return;
     is_passed = node_walk_commit(&recount->walk, write->partition, row_key, write);
     node_sizes_expired(node, row_key, recount_before(write), recount_after(write));
-    if (is_passed || !node_sizes_lack(node, write->partition))
+    /* A repaired row is taken to be as large as the damaged one. */
+    if (!write->had_before && node_quarantine_take_size(node, row_key) &&
+        !node_recount_is_unknown(node, write->partition))
+        node->bytes -= instant_min(write->bytes, node->bytes);
+    else if (is_passed || !node_recount_is_unknown(node, write->partition))
         node_sizes_row(node, row_key, recount_before(write), recount_after(write));
     if (is_passed) {
-        sync_count_change(node->sync, &write->before, &write->after);
+        sync_count_change(node->sync, sync_position(row_key), &write->before, &write->after);
         recount->dead += (uint32_t)write->is_dead - write->was_dead;
         recount->split += (uint32_t)write->is_split - write->was_split;
     }
     if (!node_recount_is_unknown(node, write->partition))
-        recount_totals(node, write);
+        recount_totals(node, write, row_key);
 }
 
 static bool recount_delays_gc(struct node *node, enum gc_step step, uint32_t partition,
@@ -269,7 +299,5 @@ const struct node_subsystem node_recount_subsystem = {.state_size = sizeof(struc
                                                       .booted = recount_booted,
                                                       .close = node_recount_reset,
                                                       .timer = recount_next,
-                                                      .sys_prefix = NODE_SYS_SUMS,
-                                                      .load = node_sums_row,
                                                       .row_stored = recount_row_stored,
                                                       .delays_gc = recount_delays_gc};

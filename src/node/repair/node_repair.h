@@ -65,11 +65,13 @@ void node_index_corrupt(struct node *node, const struct store_row *corrupt);
 
 /* --- node_sizes.c */
 
-/* node_sizes_reset forgets what namespaces hold; is_missing: there are rows that are not counted.
- */
-void node_sizes_reset(struct node *node, bool is_missing);
-/* node_sizes_are_whole tells whether all is counted; if nobody began, that begins now. */
-bool node_sizes_are_whole(struct node *node);
+/* node_sizes_reset forgets what namespaces hold. */
+void node_sizes_reset(struct node *node);
+/* node_sizes_are_whole tells whether all partitions are counted. */
+bool node_sizes_are_whole(const struct node *node);
+/* Returns false if all rows are certainly in the replica class of their namespace. If only
+ * one namespace has other rows, `only` is its name, until the next commit. */
+bool node_sizes_may_be_misplaced(const struct node *node, struct slice *only);
 /* node_audit_keys returns how many rows of the audit log this peer holds. Counts of keys that are
  * shown to users leave them out. */
 uint64_t node_audit_keys(const struct node *node);
@@ -83,10 +85,14 @@ uint64_t node_sizes_ttls(const struct node *node, struct slice ns, uint64_t *tot
 
 /* --- node_sums.c */
 
-/* A page read at the start; they come in their order. */
-void node_sums_row(struct node *node, struct slice key, struct slice body);
-/* Tells whether the sums of all partitions were read, and stand for what is on the disk. */
-bool node_sums_are_whole(struct node *node);
+/* Forgets the checkpoint of an earlier store epoch. */
+void node_sums_reset(struct node *node);
+/* Replays a row of the journal at a start, after `sys` has been read. Always returns true. */
+bool node_sums_journal_row(struct node *node, const struct store_row *row);
+/* Returns whether the digests and counts that were read so far describe the rows on the disk. */
+bool node_sums_are_whole(const struct node *node);
+/* Returns the hash prefixes of the rows that a start must then pass to the hook `row_counted`. */
+struct slice node_sums_prefixes(struct node *node);
 /* A write has ended, with `status`, while we stop: the sums follow the last of them. */
 void node_sums_step(struct node *node, enum status status);
 /* The driver is about to end this process. */

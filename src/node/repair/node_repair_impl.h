@@ -8,15 +8,25 @@
 /* node_conflicts.c */
 void node_conflicts_reset(struct node *node);
 
+/* node_quarantine.c */
+/* A count has found that a row is damaged now. If it cannot be repaired by itself, it is deleted,
+ * and the peer recovers as after the loss of a block. */
+void node_quarantine_found(struct node *node, struct slice row_key);
+/* Returns whether the sizes include a damaged row with this key. Afterwards they count as
+ * corrected. */
+bool node_quarantine_take_size(struct node *node, struct slice row_key);
+
 /* node_recount.c */
 void node_recount(struct node *node, uint32_t partition);
+/* Returns whether any partition is being counted, or waits for that. */
+bool node_recount_has_work(const struct node *node);
+/* Applies a change from the journal to the digests and counts. */
+void node_recount_replay(struct node *node, const struct node_write *change, struct slice row_key);
 
 /* node_sizes.c */
-/* node_sizes_lack tells whether a partition is not counted yet, node_sizes_counted that it is. */
-bool node_sizes_lack(const struct node *node, uint32_t partition);
-void node_sizes_counted(struct node *node, uint32_t partition);
-/* The live content of a row: its bytes (0: none), and its crdt_object_gone. */
+/* A row: whether it exists, the bytes of its live content, and its crdt_object_gone. */
 struct node_row_size {
+    bool exists;
     size_t bytes;
     uint64_t gone;
 };
@@ -26,9 +36,14 @@ void node_sizes_expired(struct node *node, struct slice row_key, struct node_row
                         struct node_row_size after);
 void node_sizes_row(struct node *node, struct slice row_key, struct node_row_size before,
                     struct node_row_size after);
-/* The row of `sys` that a good stop leaves, and what the next start makes of it. */
-void node_sizes_persist(struct node *node, struct store_row *row);
-void node_sizes_kept(struct node *node, struct slice body);
+/* Encode the counts for a checkpoint, and restore them. */
+struct slice node_sizes_save(struct node *node);
+void node_sizes_load(struct node *node, struct slice saved);
+
+/* node_sums.c */
+/* Writes no more checkpoints until all rows are counted, because a damaged row has an unknown size.
+ */
+void node_sums_void(struct node *node);
 
 /* node_take.c */
 bool node_take_runs(struct node *node, uint64_t peer);

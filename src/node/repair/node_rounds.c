@@ -12,10 +12,10 @@
 
 #define SYNC_TICK_US INSTANT_MS(100) /* while there is something to do */
 #define SYNC_REST_US INSTANT_S(1)    /* at rest: ten looks a second were half of what a peer did */
-/* Clients have so many times as long for themselves as rows take: while something moves, at rest.
- */
+/* The pause of a busy peer, in durations of a batch: while partitions move, and otherwise. */
 #define CLIENTS_SHARE_MOVING 5
 #define CLIENTS_SHARE 16
+#define REQUEST_US 20u /* the least that a request counts, even if it is answered at once */
 #define SYNC_AGAIN_US INSTANT_MS(250) /* after a round that failed */
 #define SYNC_MOVING_US INSTANT_S(2)   /* while something is moving */
 #define SYNC_ZONE_TRIES 4 /* rounds in our zone may fail without any row before others are used */
@@ -29,21 +29,28 @@ static bool rounds_are_urgent(struct node *node)
     return is_urgent;
 }
 
-/* How fast rows may be asked for. Clients come first: while there are any, they have this peer and
- * its disk for themselves in between. */
+/* Sets how fast rows may be requested. The pause after each batch grows with the share of the time
+ * in which clients had a request at this peer, so that copying uses what they leave idle. */
 static void rounds_pace(struct node *node)
 {
-    const struct node_config *config = &node->config;
+    struct node_rounds *rounds = node->state.rounds;
     bool is_moving = place_is_moving(node->place) || node->is_lacking;
-    bool has_clients = node->asked != node->state.rounds->asked_seen;
-    uint64_t rate = is_moving ? config->rebalance_rate : config->sync_rate;
+    uint64_t rate = is_moving ? node->config.rebalance_rate : node->config.sync_rate;
+    uint64_t passed = node->now - rounds->paced_at;
 
-    node->state.rounds->asked_seen = node->asked;
+    if (passed >= SYNC_TICK_US / 2) {
+        uint64_t busy_us = node_busy_us(node) - rounds->busy_us +
+                           REQUEST_US * (uint64_t)(node->asked - rounds->asked);
+
+        rounds->busy_percent = instant_min(100 * busy_us / passed, 100);
+        rounds->busy_us = node_busy_us(node);
+        rounds->asked = node->asked;
+        rounds->paced_at = node->now;
+    }
     rate = is_moving && node_moves_are_paused(node) ? 0 : rate ? rate : UINT64_MAX;
     sync_rate(node->sync, rate,
-              !has_clients ? 0
-              : is_moving  ? CLIENTS_SHARE_MOVING
-                           : CLIENTS_SHARE);
+              ((is_moving ? CLIENTS_SHARE_MOVING : CLIENTS_SHARE) * rounds->busy_percent + 50) /
+                  100);
 }
 
 /* Who waits to join owns nothing, and shares nothing that could be compared. */

@@ -1,7 +1,5 @@
-/* node_sizes.c: how many keys and bytes of each namespace this peer holds, for people. Commits keep
- * the numbers up, and they are kept with the sums of a good stop (node_sums.c). After any other end
- * they are counted with the rows (node_recount.c); after a stop of a version that knew nothing of
- * them, when somebody asks.
+/* node_sizes.c: how many keys, bytes and rows of each namespace this peer holds. Commits update the
+ * counts, and checkpoints store them (node_sums.c). Without one, node_recount.c counts them.
  *
  * Elements of a set or map are bytes of its key. What holds nothing live any more is not counted.
  */
@@ -9,8 +7,6 @@
 
 #include "node_repair_impl.h"
 #include "txn.h"
-
-#define SIZES_FORMAT 2u /* with any other, the rows are counted again */
 
 static void sizes_clear(struct node_sizes *sizes)
 {
@@ -24,28 +20,10 @@ static void sizes_clear(struct node_sizes *sizes)
     sizes->rest = (struct node_size){0};
 }
 
-void node_sizes_reset(struct node *node, bool is_missing)
+void node_sizes_reset(struct node *node)
 {
-    struct node_sizes *sizes = node->state.sizes;
-
-    sizes_clear(sizes);
-    map_init(&sizes->by_name, SIZES_MAX, node->founding.hash_seed);
-    memset(sizes->missing, is_missing ? 0xff : 0, sizeof(sizes->missing));
-    sizes->missing_count = is_missing && node->place ? place_partition_max(node->place) : 0;
-}
-
-bool node_sizes_lack(const struct node *node, uint32_t partition)
-{
-    return node->state.sizes->missing_count > 0 &&
-           bitmap_has(node->state.sizes->missing, partition);
-}
-
-void node_sizes_counted(struct node *node, uint32_t partition)
-{
-    if (!node_sizes_lack(node, partition))
-        return;
-    bitmap_clear(node->state.sizes->missing, partition);
-    node->state.sizes->missing_count--;
+    sizes_clear(node->state.sizes);
+    map_init(&node->state.sizes->by_name, SIZES_MAX, node->founding.hash_seed);
 }
 
 /* --- what a row changes */
@@ -55,8 +33,17 @@ static bool size_is_of(const struct node_size *size, struct slice ns)
     return slice_equal(slice_of(size->name, size->name_size), ns);
 }
 
-/* Who comes when all places are taken is counted with the rest, and stays there until that is
- * empty: it must not be in both. */
+static bool size_is_empty(const struct node_size *size)
+{
+    bool is_empty = size->keys == 0 && size->bytes == 0;
+
+    for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
+        is_empty &= size->rows[class] == 0;
+    return is_empty;
+}
+
+/* When the map is full, new namespaces are counted in `rest`. No entry is added until `rest` is
+ * empty again, so no namespace is counted in both. */
 static struct node_size *sizes_of(struct node_sizes *sizes, struct slice ns)
 {
     struct node_size *size = sizes->last;
@@ -64,7 +51,7 @@ static struct node_size *sizes_of(struct node_sizes *sizes, struct slice ns)
     if (size && size_is_of(size, ns))
         return size;
     size = map_get(&sizes->by_name, ns);
-    if (!size && sizes->rest.keys == 0 && sizes->rest.bytes == 0) {
+    if (!size && size_is_empty(&sizes->rest)) {
         size = calloc(1, sizeof(*size));
         if (size && map_put(&sizes->by_name, ns, size) != STATUS_OK) {
             free(size);
@@ -104,16 +91,19 @@ void node_sizes_row(struct node *node, struct slice row_key, struct node_row_siz
     struct node_size *size;
     struct slice ns, name;
 
-    if ((before.bytes == after.bytes && from_ms == to_ms) || !node_row_split(row_key, &ns, &name))
+    if ((before.bytes == after.bytes && from_ms == to_ms && before.exists == after.exists) ||
+        !node_row_split(row_key, &ns, &name))
         return;
     size = sizes_of(node->state.sizes, ns);
+    size->rows[place_prefix_class(node->place, bytes_load_u64(row_key.data))] +=
+        after.exists - before.exists;
     size->bytes += (int64_t)after.bytes - (int64_t)before.bytes;
     if (!store_name_is_element(name)) {
         size->keys += (after.bytes > 0) - (before.bytes > 0);
         size->expiring += (to_ms > 0) - (from_ms > 0);
         size->expiries_s += to_ms / 1000 - from_ms / 1000;
     }
-    if (size->keys != 0 || size->bytes != 0 || size == &node->state.sizes->rest)
+    if (!size_is_empty(size) || size == &node->state.sizes->rest)
         return;
     (void)map_remove(&node->state.sizes->by_name, ns);
     free(size);
@@ -122,12 +112,13 @@ void node_sizes_row(struct node *node, struct slice row_key, struct node_row_siz
 
 static void sizes_row_collected(struct node *node, const struct node_collected *row)
 {
-    const struct node_row_size before = {row->bytes, row->gone}, none = {0};
+    const struct node_row_size before = {true, row->is_dead ? 0 : row->bytes, row->gone},
+                               none = {0};
 
-    if (row->status != STATUS_OK || row->is_dead)
+    if (row->status != STATUS_OK)
         return;
     node_sizes_expired(node, row->key, before, none);
-    if (!node_sizes_lack(node, row->partition))
+    if (!node_recount_is_unknown(node, row->partition))
         node_sizes_row(node, row->key, before, none);
 }
 
@@ -152,14 +143,44 @@ bool node_count_keys(const struct node *node, int64_t *keys, int64_t *expiring)
         *keys += ((const struct node_size *)value)->keys;
         *expiring += ((const struct node_size *)value)->expiring;
     }
-    return node->state.sizes->missing_count == 0;
+    return node_sizes_are_whole(node);
 }
 
 bool node_may_store(const struct node *node, struct slice ns)
 {
     const struct node_sizes *sizes = node->state.sizes;
+    const struct node_size *size = map_get(&sizes->by_name, ns);
 
-    return sizes->missing_count > 0 || sizes->rest.keys > 0 || map_get(&sizes->by_name, ns);
+    return !node_sizes_are_whole(node) || sizes->rest.keys > 0 || (size && size->keys != 0);
+}
+
+static bool sizes_may_store(struct node *node, struct slice ns, unsigned class)
+{
+    const struct node_size *size = map_get(&node->state.sizes->by_name, ns);
+
+    return !node_sizes_are_whole(node) || !size_is_empty(&node->state.sizes->rest) ||
+           (size && size->rows[class] != 0);
+}
+
+bool node_sizes_may_be_misplaced(const struct node *node, struct slice *only)
+{
+    bool is_unknown = !node_sizes_are_whole(node) || !size_is_empty(&node->state.sizes->rest);
+    const struct map_entry *at = NULL;
+    unsigned count = 0;
+    struct slice ns;
+    void *size;
+
+    *only = SLICE_NONE;
+    while ((at = map_next(&node->state.sizes->by_name, at, &ns, &size))) {
+        bool is_misplaced = false;
+
+        for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
+            is_misplaced |=
+                ((struct node_size *)size)->rows[class] != 0 && class != node_class(node, ns);
+        if (is_misplaced)
+            *only = count++ == 0 && !is_unknown ? ns : SLICE_NONE;
+    }
+    return is_unknown || count > 0;
 }
 
 uint64_t node_audit_keys(const struct node *node)
@@ -177,28 +198,21 @@ uint64_t node_audit_keys(const struct node *node)
 
 /* --- told to others, and to the next start */
 
-static void sizes_write(const struct node *node, struct writer *out, bool with_expiries)
-{
-    const struct map_entry *at = NULL;
-    void *value;
-
-    while ((at = map_next(&node->state.sizes->by_name, at, NULL, &value))) {
-        const struct node_size *size = value;
-
-        write_u8(out, size->name_size);
-        write_bytes(out, size->name, size->name_size);
-        write_u64(out, size->keys > 0 ? (uint64_t)size->keys : 0);
-        write_u64(out, size->bytes > 0 ? (uint64_t)size->bytes : 0);
-        if (!with_expiries)
-            continue;
-        write_u64(out, size->expiring > 0 ? (uint64_t)size->expiring : 0);
-        write_u64(out, size->expiries_s);
-    }
-}
-
 void node_sizes_write(const struct node *node, struct writer *out)
 {
-    sizes_write(node, out, false);
+    const struct map_entry *at = NULL;
+    struct slice ns;
+    void *value;
+
+    while ((at = map_next(&node->state.sizes->by_name, at, &ns, &value))) {
+        const struct node_size *size = value;
+
+        if (size->keys == 0 && size->bytes == 0)
+            continue;
+        write_sized8(out, ns);
+        write_u64(out, size->keys > 0 ? (uint64_t)size->keys : 0);
+        write_u64(out, size->bytes > 0 ? (uint64_t)size->bytes : 0);
+    }
 }
 
 bool node_sizes_read(struct reader *in, struct slice *name, uint64_t *keys, uint64_t *bytes)
@@ -209,50 +223,52 @@ bool node_sizes_read(struct reader *in, struct slice *name, uint64_t *keys, uint
     return !in->is_bad && name->size <= NS_SIZE_MAX;
 }
 
-void node_sizes_persist(struct node *node, struct store_row *row)
+static void size_save(const struct node_size *size, struct writer *out)
 {
-    struct writer out = effects_writer(node->fx, SIZES_FACTS_MAX + 9);
-
-    write_u8(&out, SIZES_FORMAT);
-    write_u64(&out, node->boot_counter);
-    sizes_write(node, &out, true);
-    node_persist_row(node, row, slice_text(NODE_SYS_SIZES), writer_done(&out));
+    write_sized8(out, slice_of(size->name, size->name_size));
+    write_u64(out, (uint64_t)size->keys);
+    write_u64(out, (uint64_t)size->bytes);
+    write_u64(out, (uint64_t)size->expiring);
+    write_u64(out, size->expiries_s);
+    for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
+        write_u64(out, (uint64_t)size->rows[class]);
 }
 
-void node_sizes_kept(struct node *node, struct slice body)
+/* `rest` has no name, and comes last. */
+struct slice node_sizes_save(struct node *node)
 {
-    struct reader in = reader_over(body);
-    uint64_t keys, bytes;
-    struct slice ns;
+    const struct node_sizes *sizes = node->state.sizes;
+    struct writer out = effects_writer(node->fx, (sizes->by_name.count + 1) * sizeof(sizes->rest));
+    const struct map_entry *at = NULL;
+    void *size;
 
-    if (read_u8(&in) != SIZES_FORMAT || read_u64(&in) + 1 != node->boot_counter)
-        return;
-    node_sizes_reset(node, false);
-    while (reader_left(&in) > 0 && node_sizes_read(&in, &ns, &keys, &bytes)) {
-        struct node_size *size = sizes_of(node->state.sizes, ns);
+    while ((at = map_next(&sizes->by_name, at, NULL, &size)))
+        size_save(size, &out);
+    size_save(&sizes->rest, &out);
+    return writer_done(&out);
+}
 
-        size->keys = (int64_t)keys;
-        size->bytes = (int64_t)bytes;
-        size->expiring = (int64_t)(read_u64(&in) & INT64_MAX);
-        size->expiries_s = read_u64(&in);
+void node_sizes_load(struct node *node, struct slice saved)
+{
+    node_sizes_reset(node);
+    for (struct reader in = reader_over(saved); reader_left(&in) > 0 && !in.is_bad;) {
+        struct slice ns = read_slice(&in, read_u8(&in));
+        struct node_size *size = ns.size > 0 && ns.size <= NS_SIZE_MAX
+                                     ? sizes_of(node->state.sizes, ns)
+                                     : &node->state.sizes->rest;
+
+        size->keys += (int64_t)read_u64(&in);
+        size->bytes += (int64_t)read_u64(&in);
+        size->expiring += (int64_t)read_u64(&in);
+        size->expiries_s += read_u64(&in);
+        for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
+            size->rows[class] += (int64_t)read_u64(&in);
     }
 }
 
-/* Somebody asks: what is not in the numbers is read, behind the work of clients. */
-bool node_sizes_are_whole(struct node *node)
+bool node_sizes_are_whole(const struct node *node)
 {
-    struct node_sizes *sizes = node->state.sizes;
-    uint32_t partitions = place_partition_max(node->place), rows;
-    bool is_first = sizes->missing_count == partitions && node_is_counted(node);
-
-    for (uint32_t p = 0; is_first && p < partitions; p++) {
-        (void)sync_fingerprint(node->sync, p, &rows);
-        if (rows > 0)
-            node_recount_want(node, p);
-        else
-            node_sizes_counted(node, p);
-    }
-    return sizes->missing_count == 0;
+    return node->unknown_count == 0;
 }
 
 const struct map *node_sizes_by_name(const struct node *node)
@@ -267,7 +283,7 @@ const struct node_size *node_sizes_rest(const struct node *node)
 
 static bool sizes_open(struct node *node)
 {
-    node_sizes_reset(node, false);
+    node_sizes_reset(node);
     return true;
 }
 
@@ -279,4 +295,5 @@ static void sizes_close(struct node *node)
 const struct node_subsystem node_sizes_subsystem = {.state_size = sizeof(struct node_sizes),
                                                     .open = sizes_open,
                                                     .close = sizes_close,
-                                                    .row_collected = sizes_row_collected};
+                                                    .row_collected = sizes_row_collected,
+                                                    .may_store = sizes_may_store};

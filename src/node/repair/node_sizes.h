@@ -7,8 +7,7 @@
 #include "map.h"
 
 #define SIZES_MAX 1024u /* namespaces that have a place of their own */
-/* Bytes of node_sizes_write, with space for two more numbers in each row. */
-#define SIZES_FACTS_MAX (SIZES_MAX * (NS_SIZE_MAX + 33))
+#define SIZES_FACTS_MAX (SIZES_MAX * (NS_SIZE_MAX + 17)) /* bytes of node_sizes_write */
 
 /* What a namespace holds; counted amiss, less than nothing. */
 struct node_size {
@@ -17,14 +16,14 @@ struct node_size {
     int64_t keys, bytes;
     int64_t expiring;    /* keys with a TTL */
     uint64_t expiries_s; /* the sum of their expiry times, in seconds since 1970 */
+    /* Of each replica class, including tombstones. Damaged rows can make these too high. */
+    int64_t rows[PREFIX_CLASSES];
 };
 
 struct node_sizes {
-    struct map by_name;                  /* to node_size, owned */
-    struct node_size *last;              /* that was asked for; NULL: none */
-    struct node_size rest;               /* of namespaces that came when all places were taken */
-    uint8_t missing[PARTITION_MAP_SIZE]; /* partitions that are not in here */
-    uint32_t missing_count;
+    struct map by_name;     /* to node_size, owned */
+    struct node_size *last; /* that was asked for; NULL: none */
+    struct node_size rest;  /* of namespaces that came when all places were taken */
 };
 
 #endif

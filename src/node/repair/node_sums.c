@@ -1,128 +1,266 @@
-/* node_sums.c: the sums of a peer that stops in good order are kept, so that its next start need
- * not read all rows to know them (node_recount.c does, after any other end).
+/* node_sums.c: checkpoints of the digests and counts, so that a start need not read all rows
+ * (docs/internals/repair.md#partition-digests). A checkpoint is one row of `sys`. It is written
+ * when the journal (node_journal.h) has grown long, and at a clean stop:
  *
- *   EVENT_STOP --no more object rows; those under way end--> one batch of pages --> EFFECT_STOP
+ *   format u8 | store epoch u64 | last entry of the journal u64 | bytes u64 | rows with siblings
+ * u64 | size u32 | the counts of the namespaces (node_sizes.c) | size u32 | hash prefixes to read
+ *   | for each partition that has rows: partition u16 | sum 16 | weighted sum 16 | rows u32
+ *       | dead rows u32 | node_gc_due u64
  *
- * A page is a row of `sys`, sums/<page u16>:
- *
- *   format u8 | opening u64 | bytes of all rows u64 | rows with siblings u64 | per partition, 256:
- *     sum 16 | rows u32 | dead u32, its first bit: tables with leases are among them
- *     | when a row may be over, wall ms u64 (node_gc_settle.c)
- *
- * Pages count only in the very next opening: each names the one it was written in, and the driver
- * makes a new number durable before the store is opened. So whatever is written later, by whichever
- * opening, makes them void before it begins; nothing has to be removed in time.
- *
- * Partitions with leases are read all the same: perhaps nobody else is left who counts their time
- * (node_strong_lease.c). */
+ * It is valid only in the next store epoch, because the driver makes a new boot counter durable
+ * before it opens the store. So a version that keeps no journal invalidates it just by starting. */
+#include <stdlib.h>
+
 #include "node_repair_impl.h"
+
 #include "gc/node_gc.h"
 
-#define SUMS_PER_PAGE 256u
-#define SUMS_HEAD_SIZE 25u
-#define SUMS_FORMAT 3u /* 2: without leases; 1, which was not written out: other fingerprints */
-#define SUMS_LEASED 0x80000000u
-#define SUMS_ENTRY_SIZE (sizeof(struct hash16) + 16u)
+#define SUMS_KEY NODE_SYS_SUMS "all"
+#define SUMS_FORMAT 1u
+#define SUMS_ENTRY_SIZE 50u
+#define JOURNAL_TIMES 8u /* the journal grows to this many times the size of a checkpoint */
+#define JOURNAL_MIN 4096u
+#define ORPHANS_MS 10000u /* as after any write of a chunk */
 
-/* How many partitions a page has; 0: there is no such page. */
-static uint32_t sums_of_page(const struct node *node, uint32_t page)
+struct node_sums {
+    bool is_saved;    /* a checkpoint of this store epoch is on the disk, or is being written */
+    bool is_void;     /* node_sums_void */
+    bool is_last;     /* the one for a stop */
+    uint64_t covered; /* the last entry of the journal that it includes */
+    size_t size;
+    /* During a start: */
+    bool is_valid;
+    uint32_t next;          /* the number of the entry to replay */
+    struct buffer prefixes; /* of the rows for the hook `row_counted` */
+};
+
+static void sums_append(struct buffer *buffer, struct slice bytes)
 {
-    uint32_t partitions = place_partition_max(node->place), from = page * SUMS_PER_PAGE;
-
-    if (from >= partitions)
-        return 0;
-    return partitions - from < SUMS_PER_PAGE ? partitions - from : SUMS_PER_PAGE;
+    buffer->max = SIZE_MAX / 2;
+    if (bytes.size > 0 && !buffer_append(buffer, bytes.data, bytes.size))
+        ensure_unreachable();
 }
 
 /* --- a start */
 
-void node_sums_row(struct node *node, struct slice key, struct slice body)
+static void sums_load_partition(struct node *node, struct slice entry)
 {
-    struct reader in = reader_over(body);
-    uint32_t page = node->state.recount->pages, count = node->sync ? sums_of_page(node, page) : 0;
-    unsigned format = read_u8(&in);
-    uint64_t opening = read_u64(&in), bytes = read_u64(&in), split = read_u64(&in);
+    struct reader in = reader_over(entry);
+    uint32_t partition = read_u16(&in), dead;
+    struct sync_sum sum;
 
-    if (slice_equal(key, slice_text(NODE_SYS_SIZES)))
-        node_sizes_kept(node, body);
-    if (count == 0 || key.size != sizeof(NODE_SYS_SUMS) + 1 ||
-        body.size != SUMS_HEAD_SIZE + count * SUMS_ENTRY_SIZE ||
-        (format != SUMS_FORMAT && format != SUMS_FORMAT - 1) || opening + 1 != node->boot_counter ||
-        ((uint32_t)key.data[key.size - 2] << 8 | key.data[key.size - 1]) != page)
+    if (partition >= place_partition_max(node->place))
         return;
-    if (page == 0)
-        node_sizes_reset(node, true); /* what namespaces hold comes behind the pages */
-    node->state.recount->pages++;
-    node->bytes = bytes;
-    node->siblings = split;
-    for (uint32_t p = page * SUMS_PER_PAGE; p < page * SUMS_PER_PAGE + count; p++) {
-        struct hash16 sum;
-        uint32_t rows, dead;
-
-        memcpy(sum.bytes, read_slice(&in, sizeof(sum.bytes)).data, sizeof(sum.bytes));
-        rows = read_u32(&in);
-        sync_sum_put(node->sync, p, &sum, rows);
-        dead = read_u32(&in);
-        if (dead & SUMS_LEASED)
-            node_recount_want(node, p);
-        sync_dead_add(node->sync, p, (int)(dead & ~SUMS_LEASED) - (int)sync_dead(node->sync, p));
-        node_gc_due_put(node, p, read_u64(&in));
-        node->keys += rows;
-    }
+    memcpy(sum.sum.bytes, read_slice(&in, sizeof(sum.sum)).data, sizeof(sum.sum));
+    memcpy(sum.weighted.bytes, read_slice(&in, sizeof(sum.weighted)).data, sizeof(sum.weighted));
+    sum.count = read_u32(&in);
+    dead = read_u32(&in);
+    sync_sum_put(node->sync, partition, &sum);
+    sync_dead_add(node->sync, partition, (int)dead - (int)sync_dead(node->sync, partition));
+    node_gc_due_put(node, partition, read_u64(&in));
+    node->keys += sum.count;
 }
 
-bool node_sums_are_whole(struct node *node)
+static void sums_load(struct node *node, struct slice key, struct slice body)
 {
-    bool are_whole = sums_of_page(node, node->state.recount->pages) == 0 && !node->is_recovering;
+    struct node_sums *sums = node->state.sums;
+    struct reader in = reader_over(body);
 
-    if (are_whole)
-        node_trace(node, TRACE_SUMS_KEPT, node->keys, node->boot_counter - 1, 0);
-    return are_whole;
+    if (!node->sync || !slice_equal(key, slice_text(SUMS_KEY)))
+        return;
+    sums->is_valid = read_u8(&in) == SUMS_FORMAT && read_u64(&in) + 1 == node->boot_counter;
+    if (!sums->is_valid)
+        return;
+    sums->next = (uint32_t)read_u64(&in) + 1;
+    node->bytes = read_u64(&in);
+    node->siblings = read_u64(&in);
+    node_sizes_load(node, read_slice(&in, read_u32(&in)));
+    sums_append(&sums->prefixes, read_slice(&in, read_u32(&in)));
+    while (reader_left(&in) >= SUMS_ENTRY_SIZE)
+        sums_load_partition(node, read_slice(&in, SUMS_ENTRY_SIZE));
+    sums->is_valid = reader_is_done(&in);
 }
 
-/* --- a stop */
+static void sums_replay(struct node *node, const struct journal_entry *entry)
+{
+    const struct node_write *change = &entry->change;
+    uint64_t prefix = bytes_load_u64(entry->buffer);
+
+    node_recount_replay(node, change, entry->row_key);
+    node_gc_due_by(node, prefix, change->gc_due);
+    if (change->is_dead)
+        node_gc_note_dead(node, prefix);
+    if (change->has_chunks) /* the crash may have left orphans */
+        node_gc_due_by(node, prefix, node->wall_ms + ORPHANS_MS);
+    if (entry->has_history)
+        node_gc_due_whole(node, change->partition, 1);
+    if (change->needs_count)
+        sums_append(&node->state.sums->prefixes, slice_of(entry->buffer, HASH_PREFIX_SIZE));
+}
+
+bool node_sums_journal_row(struct node *node, const struct store_row *row)
+{
+    struct node_sums *sums = node->state.sums;
+    struct reader in = reader_over(row->value);
+    struct journal_entry entry = {0};
+
+    /* The checkpoint has deleted all entries that it includes, and those of earlier epochs. */
+    sums->is_valid &= node_journal_epoch(row->key) + 1 == node->boot_counter;
+    while (sums->is_valid && reader_left(&in) > 0) {
+        sums->is_valid = node_journal_read(node, &in, &entry) && entry.number == sums->next++;
+        if (sums->is_valid)
+            sums_replay(node, &entry);
+    }
+    return true;
+}
+
+bool node_sums_are_whole(const struct node *node)
+{
+    return node->state.sums->is_valid && !node->is_recovering;
+}
+
+static int sums_compare_prefixes(const void *a, const void *b)
+{
+    return memcmp(a, b, HASH_PREFIX_SIZE);
+}
+
+struct slice node_sums_prefixes(struct node *node)
+{
+    struct buffer *all = &node->state.sums->prefixes;
+    size_t kept = 0;
+
+    if (all->size > 0)
+        qsort(all->data, all->size / HASH_PREFIX_SIZE, HASH_PREFIX_SIZE, sums_compare_prefixes);
+    for (size_t at = 0; at + HASH_PREFIX_SIZE <= all->size; at += HASH_PREFIX_SIZE) {
+        if (kept > 0 && !sums_compare_prefixes(all->data + kept - HASH_PREFIX_SIZE, all->data + at))
+            continue;
+        memmove(all->data + kept, all->data + at, HASH_PREFIX_SIZE);
+        kept += HASH_PREFIX_SIZE;
+    }
+    all->size = kept;
+    return buffer_slice(all);
+}
+
+void node_sums_reset(struct node *node)
+{
+    buffer_close(&node->state.sums->prefixes);
+    *node->state.sums = (struct node_sums){0};
+}
+
+/* --- checkpoints */
 
 static bool sums_are_sound(const struct node *node)
 {
-    const struct node_recount *recount = node->state.recount;
-    bool is_any = recount->walk.is_running;
-
-    for (uint32_t i = 0; i < sizeof(recount->wanted); i++)
-        is_any |= recount->wanted[i] != 0;
-    return node->sync && node_is_counted(node) && !is_any && !node->is_recovering &&
-           !node->is_read_only && node->quarantined.count == 0;
+    return node->sync && !node->state.sums->is_void && node_is_counted(node) &&
+           !node_recount_has_work(node) && !node->is_recovering && !node->is_read_only &&
+           node->quarantined.count == 0;
 }
 
-/* `leased`: a bit for each partition. */
-static void sums_page(struct node *node, uint32_t page, const uint8_t *leased,
-                      struct store_row *row)
+static void sums_write_partitions(struct node *node, struct buffer *into)
 {
-    uint32_t count = sums_of_page(node, page);
-    uint8_t name[sizeof(NODE_SYS_SUMS) + 1], *room;
-    size_t size = SUMS_HEAD_SIZE + count * SUMS_ENTRY_SIZE;
-    struct writer out = writer_over(name, sizeof(name));
+    for (uint32_t p = 0; p < place_partition_max(node->place); p++) {
+        struct sync_sum sum = sync_sum_get(node->sync, p);
+        struct writer out;
 
-    ensure(count > 0);
-    write_slice(&out, slice_text(NODE_SYS_SUMS));
-    write_u16(&out, (uint16_t)page);
-    row->key = writer_done(&out);
-    room = effects_alloc(node->fx, size);
-    out = writer_over(room, size);
-    write_u8(&out, SUMS_FORMAT);
-    write_u64(&out, node->boot_counter);
-    write_u64(&out, node->bytes);
-    write_u64(&out, node->siblings);
-    for (uint32_t p = page * SUMS_PER_PAGE; p < page * SUMS_PER_PAGE + count; p++) {
-        uint32_t rows;
-        struct hash16 sum = sync_fingerprint(node->sync, p, &rows);
-
-        write_bytes(&out, sum.bytes, sizeof(sum.bytes));
-        write_u32(&out, rows);
-        write_u32(&out, sync_dead(node->sync, p) | (bitmap_has(leased, p) ? SUMS_LEASED : 0));
+        if (sum.count == 0)
+            continue;
+        out = buffer_writer(into, SUMS_ENTRY_SIZE);
+        ensure(out.data);
+        write_u16(&out, (uint16_t)p);
+        write_bytes(&out, sum.sum.bytes, sizeof(sum.sum));
+        write_bytes(&out, sum.weighted.bytes, sizeof(sum.weighted));
+        write_u32(&out, sum.count);
+        write_u32(&out, sync_dead(node->sync, p));
         write_u64(&out, node_gc_due(node, p));
+        into->size += out.size;
     }
-    node_persist_row(node, row, row->key, writer_done(&out));
 }
+
+static void sums_append_sized(struct buffer *into, struct slice bytes)
+{
+    struct writer size = writer_local(4);
+
+    write_u32(&size, (uint32_t)bytes.size);
+    sums_append(into, writer_done(&size));
+    sums_append(into, bytes);
+}
+
+static void sums_checkpoint_row(struct node *node, struct store_row *row)
+{
+    buffer_auto body = {0};
+    buffer_auto prefixes = {.max = SIZE_MAX / 2};
+    struct writer head = writer_local(33);
+
+    write_u8(&head, SUMS_FORMAT);
+    write_u64(&head, node->boot_counter);
+    write_u64(&head, node->state.sums->covered);
+    write_u64(&head, node->bytes);
+    write_u64(&head, node->siblings);
+    sums_append(&body, writer_done(&head));
+    sums_append_sized(&body, node_sizes_save(node));
+    node_call_hooks(needs_count, node, &prefixes);
+    sums_append_sized(&body, buffer_slice(&prefixes));
+    sums_write_partitions(node, &body);
+    node->state.sums->size = body.size;
+    node_persist_row(node, row, slice_text(SUMS_KEY), buffer_slice(&body));
+}
+
+static void sums_stored(struct node *node, const struct node_write *write, enum status status)
+{
+    (void)write;
+    node->state.sums->is_saved &= status == STATUS_OK;
+}
+
+/* Trims the journal, and replaces or deletes the checkpoint. */
+static void sums_write(struct node *node, bool is_checkpoint)
+{
+    struct node_sums *sums = node->state.sums;
+    struct store_row *rows = effects_alloc(node->fx, 2 * sizeof(*rows));
+    struct node_write *write = node->is_read_only ? NULL : node_write_start(node, rows, 2);
+
+    sums->is_saved = write && is_checkpoint;
+    if (!write)
+        return;
+    write->done = sums_stored;
+    sums->covered = node_journal_trim(node, &rows[1]);
+    if (is_checkpoint)
+        sums_checkpoint_row(node, &rows[0]);
+    else
+        rows[0] =
+            (struct store_row){.family = STORE_SYS, .is_delete = true, .key = slice_text(SUMS_KEY)};
+}
+
+void node_sums_void(struct node *node)
+{
+    node->state.sums->is_void = true;
+    node_journal_break(node); /* in case the deletion of the checkpoint fails */
+    if (node->state.sums->is_saved)
+        sums_write(node, false);
+}
+
+/* A nearly full disk gets no checkpoints, which would use up the space for deletes. */
+static void sums_save(struct node *node)
+{
+    const struct node_sums *sums = node->state.sums;
+    bool is_long = node_journal_bytes(node) > JOURNAL_TIMES * sums->size + JOURNAL_MIN;
+    bool is_due = !sums->is_saved || node_journal_has_gap(node, sums->covered), is_possible;
+
+    if (node->phase != NODE_OPEN || node->ports.store.is_immediate || !(is_long || is_due))
+        return;
+    is_possible = sums_are_sound(node) && node_journal_is_sound(node) && !node->is_full;
+    if (is_long || is_possible)
+        sums_write(node, is_possible);
+}
+
+static void sums_booted(struct node *node)
+{
+    if (node_sums_are_whole(node))
+        node_trace(node, TRACE_SUMS_KEPT, node->keys, node->boot_counter - 1, 0);
+    node_sums_reset(node);
+    sums_save(node);
+}
+
+/* --- a stop */
 
 static void sums_end(struct node *node)
 {
@@ -132,35 +270,15 @@ static void sums_end(struct node *node)
 
 void node_sums_step(struct node *node, enum status status)
 {
-    uint32_t pages = (place_partition_max(node->place) + SUMS_PER_PAGE - 1) / SUMS_PER_PAGE;
-    struct store_row *rows;
-    uint8_t *leased;
-    bool is_sized;
-
     ensure(node->phase == NODE_ENDING);
-    if (status != STATUS_OK) {
+    if (status == STATUS_OK && pool_used(&node->writes) > 0)
+        return;
+    if (status != STATUS_OK || node->state.sums->is_last || node->is_read_only) {
         sums_end(node);
         return;
     }
-    if (pool_used(&node->writes) > 0)
-        return;
-    if (node->state.recount->is_saved) {
-        sums_end(node);
-        return;
-    }
-    node->state.recount->is_saved = true;
-    leased = effects_alloc(node->fx, pages * SUMS_PER_PAGE / 8);
-    memset(leased, 0, pages * SUMS_PER_PAGE / 8);
-    node_call_hooks(needs_count, node, leased);
-    rows = effects_alloc(node->fx, (pages + 1) * sizeof(*rows));
-    for (uint32_t page = 0; page < pages; page++)
-        sums_page(node, page, leased, &rows[page]);
-    /* `rest` is not stored, so the next start would not know that namespaces are missing. */
-    is_sized = node->state.sizes->missing_count == 0 && node->state.sizes->rest.keys == 0;
-    if (is_sized)
-        node_sizes_persist(node, &rows[pages]);
-    if (!node_write_start(node, rows, pages + is_sized))
-        ensure_unreachable(); /* none is in use */
+    node->state.sums->is_last = true;
+    sums_write(node, true);
 }
 
 void node_sums_stop(struct node *node)
@@ -174,3 +292,10 @@ void node_sums_stop(struct node *node)
     node->phase = NODE_ENDING; /* no object row is written from now on */
     node_sums_step(node, STATUS_OK);
 }
+
+const struct node_subsystem node_sums_subsystem = {.state_size = sizeof(struct node_sums),
+                                                   .booted = sums_booted,
+                                                   .close = node_sums_reset,
+                                                   .save = sums_save,
+                                                   .sys_prefix = NODE_SYS_SUMS,
+                                                   .load = sums_load};

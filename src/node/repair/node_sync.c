@@ -4,7 +4,8 @@
 #include "node_repair_impl.h"
 #include "gc/node_gc.h"
 
-#define LEAF_BYTES_MAX (1u << 20)                /* bytes of rows read for one page of a leaf */
+#define LEAF_BYTES_MAX (1u << 20) /* bytes of rows read for one page of a leaf */
+#define LEAF_GIVEN_MAX (8u << 20) /* with their bodies: one answer can hold them all */
 #define GIVE_BYTES_MAX (FRAME_BODY_MAX - 65536u) /* bytes of objects in one AE_ITEMS */
 #define GIVE_NAMES_MAX (SYNC_FETCH_SIZE_MAX + 4u * SYNC_FETCH_MAX) /* of keys without one */
 
@@ -17,9 +18,13 @@ static void node_leaf_loaded(struct node *node, struct node_read *read, const st
     enum status status = event->loaded.status;
     struct sync_row *rows = effects_alloc(node->fx, event->loaded.count * sizeof(*rows) + 1);
     struct node_listed *listed = effects_alloc(node->fx, sizeof(*listed));
-    uint32_t count = 0;
+    uint32_t count = 0, taken = 0;
+    uint64_t bytes = 0;
 
-    array_each (const struct store_row, row, event->loaded.rows, event->loaded.count) {
+    for (; taken < event->loaded.count && bytes < LEAF_GIVEN_MAX; taken++) {
+        const struct store_row *row = &event->loaded.rows[taken];
+
+        bytes += store_row_size(row);
         if (!node_row_decode(row, &node->object_a)) {
             node_row_quarantine(node, row->key);
             continue; /* without a place in quarantine: the other side's copy replaces it */
@@ -28,10 +33,12 @@ static void node_leaf_loaded(struct node *node, struct node_read *read, const st
         rows[count++].fingerprint =
             crdt_object_fingerprint(node->founding.hash_seed, row->key, &node->object_a);
     }
+    if (taken < event->loaded.count)
+        status = STATUS_OK;
     if (node_partition_is_quarantined(node, read->partition))
         status = STATUS_CORRUPT; /* what is listed is not all that was acknowledged */
     *listed = (struct node_listed){.rows = event->loaded.rows, .count = count, .gc = read->gc};
-    node->state.rounds->listed = count == event->loaded.count ? listed : NULL;
+    node->state.rounds->listed = count == taken ? listed : NULL;
 
     struct sync_page page = {.status = status == STATUS_END ? STATUS_OK : status,
                              .rows = rows,
@@ -55,10 +62,15 @@ static void node_leaf_list(struct node *node, const struct sync_output *ask)
     (void)sync_fingerprint(node->sync, ask->partition, &rows);
     /* Of a longer page, AE_FETCH reads the rows again. */
     range.is_passing = ask->is_bulk || rows <= SYNC_FETCH_MAX;
+    /* A recovering peer may have damaged bodies, which must not count as held. */
+    range.is_brief = !ask->is_bulk && !node->is_lacking;
     range.rows_max = ask->is_bulk ? SYNC_FETCH_MAX : SCAN_ROWS_MAX;
     range.bytes_max = LEAF_BYTES_MAX;
     if (ask->after.size && ask->after.size <= STORE_KEY_SIZE_MAX)
         range.from = node_key_after(node, ask->after);
+    if (ask->until.size > 0 &&
+        (range.until.size == 0 || slice_compare(ask->until, range.until) < 0))
+        range.until = node_key_after(node, ask->until);
     read = node_read_start(node, node_leaf_loaded, &range);
     if (!read) {
         struct sync_page none = {.status = STATUS_OVERLOAD, .is_last = true};
@@ -281,6 +293,8 @@ static bool give_listed(struct node *node, struct node_batch *batch, struct slic
         const struct store_row *row = &listed->rows[(*at)++];
 
         if (slice_equal(row->key, row_key)) {
+            if (row->full_size)
+                return false;
             batch_give(batch, row_key,
                        slice_of(row->value.data + STORE_RECORD_HEADER,
                                 row->value.size - STORE_RECORD_HEADER));
@@ -367,6 +381,7 @@ void node_sync_emit(void *context, const struct sync_output *output)
     fact = node_defer(node, sync_output, sizeof(*fact));
     *fact = *output;
     fact->after = effects_copy(node->fx, output->after);
+    fact->until = effects_copy(node->fx, output->until);
     fact->keys = effects_copy(node->fx, output->keys);
     fact->items = effects_copy(node->fx, output->items);
 }

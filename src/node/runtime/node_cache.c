@@ -2,15 +2,78 @@
  * (docs/internals/storage.md#row-cache). It holds only committed rows, so clients may see them.
  * Retained versions are written often and read rarely, and are not cached.
  *
+ * Large values are kept in a list of their own, in the order of their use. They get there only
+ * when they are read, and are shared with the replies instead of being copied.
+ *
  * Of a row that is evicted or too large, a second cache keeps the metadata. That is enough to
  * overwrite the row, or to confirm that another replica has the same copy. Its entries are:
  *
  *   size of the object u32 | the object without its bodies (crdt_object_strip)
  */
+#include <stdlib.h>
+
 #include "node_core_impl.h"
 
 #define METADATA_SIZE_MAX 1024u /* bytes of an entry */
-#define METADATA_PART 2u        /* metadata may take this part of the limit, and rows the rest */
+#define METADATA_PART 2u        /* metadata may take this part of the limit, */
+#define LARGE_PART 3u           /* large values this part, and other rows the rest */
+
+struct cache_large {
+    struct list in_used;
+    struct blob *row_key, *record;
+};
+
+static void cache_drop_large(struct node_io *io, struct slice row_key)
+{
+    struct cache_large *large =
+        io->cache.large.count ? map_remove(&io->cache.large, row_key) : NULL;
+
+    if (!large)
+        return;
+    io->cache.large_size -= large->record->size;
+    list_remove(&large->in_used);
+    blob_drop(&large->row_key);
+    blob_drop(&large->record);
+    free(large);
+}
+
+/* Evicts the least recently used large values, but keeps `count` of them in any case. */
+static void cache_trim_large(struct node_io *io, uint64_t limit, uint32_t count)
+{
+    while (io->cache.large_size > limit && io->cache.large.count > count)
+        cache_drop_large(
+            io, blob_slice(list_entry(io->cache.used.next, struct cache_large, in_used)->row_key));
+}
+
+static void cache_keep_large(struct node_io *io, const struct store_row *row)
+{
+    struct cache_large *large = calloc(1, sizeof(*large));
+
+    cache_drop_large(io, row->key);
+    if (!large || map_put(&io->cache.large, row->key, large) != STATUS_OK) {
+        free(large);
+        return;
+    }
+    large->row_key = blob_keep(row->key);
+    large->record = blob_take(row->blob);
+    io->cache.large_size += large->record->size;
+    list_push_back(&io->cache.used, &large->in_used);
+}
+
+struct blob *node_cache_get(struct node *node, struct slice row_key, struct slice *record)
+{
+    struct node_io *io = node->state.io;
+    struct blob *held = store_cache_get(io->cache.rows, row_key, record);
+    struct cache_large *large =
+        !held && io->cache.large.count > 0 ? map_get(&io->cache.large, row_key) : NULL;
+
+    if (!large)
+        return held;
+    list_remove(&large->in_used);
+    list_push_back(&io->cache.used, &large->in_used);
+    *record = blob_slice(large->record);
+    return blob_take(large->record);
+}
 
 static void cache_keep_metadata(void *context, struct slice row_key, struct slice record)
 {
@@ -30,6 +93,8 @@ static void cache_keep_metadata(void *context, struct slice row_key, struct slic
 
 bool node_cache_open(struct node *node, uint64_t seed)
 {
+    list_init(&node->state.io->cache.used);
+    map_init(&node->state.io->cache.large, UINT32_MAX, node->state.io->map_seed);
     node->state.io->cache.metadata = store_cache_new(&(struct store_cache_config){.seed = seed});
     node->state.io->cache.rows = store_cache_new(&(struct store_cache_config){
         .seed = seed, .evicted = cache_keep_metadata, .context = node});
@@ -39,6 +104,14 @@ bool node_cache_open(struct node *node, uint64_t seed)
     return true;
 }
 
+void node_cache_close(struct node *node)
+{
+    cache_trim_large(node->state.io, 0, 0);
+    map_close(&node->state.io->cache.large);
+    store_cache_delete(node->state.io->cache.rows);
+    store_cache_delete(node->state.io->cache.metadata);
+}
+
 void node_set_cache_limit(struct node *node, uint64_t limit)
 {
     struct node_io *io = node->state.io;
@@ -46,23 +119,28 @@ void node_set_cache_limit(struct node *node, uint64_t limit)
 
     io->cache.limit = limit;
     store_cache_set_limit(io->cache.metadata, share);
-    store_cache_set_limit(io->cache.rows, limit - (metadata < share ? metadata : share));
+    cache_trim_large(io, limit / LARGE_PART, limit > 0);
+    store_cache_set_limit(io->cache.rows,
+                          limit - instant_min(metadata, share) -
+                              instant_min(io->cache.large_size, limit / LARGE_PART));
 }
 
 uint64_t node_cache_size(const struct node *node)
 {
-    return store_cache_size(node->state.io->cache.rows) +
+    return store_cache_size(node->state.io->cache.rows) + node->state.io->cache.large_size +
            store_cache_size(node->state.io->cache.metadata);
 }
 
 void node_cache_clear(struct node *node)
 {
+    cache_trim_large(node->state.io, 0, 0);
     store_cache_clear(node->state.io->cache.rows);
     store_cache_clear(node->state.io->cache.metadata);
 }
 
 void node_cache_drop(struct node *node, struct slice row_key)
 {
+    cache_drop_large(node->state.io, row_key);
     store_cache_drop(node->state.io->cache.rows, row_key);
     store_cache_drop(node->state.io->cache.metadata, row_key);
 }
@@ -78,6 +156,7 @@ void node_cache_stored(struct node *node, struct slice row_key, struct slice rec
 {
     if (store_key_is_version(row_key))
         return;
+    cache_drop_large(node->state.io, row_key);
     store_cache_drop(node->state.io->cache.metadata, row_key);
     if (record.size > 0 && node->state.io->cache.limit > 0)
         cache_keep(node, row_key, record);
@@ -85,15 +164,31 @@ void node_cache_stored(struct node *node, struct slice row_key, struct slice rec
         store_cache_drop(node->state.io->cache.rows, row_key);
 }
 
-enum status node_cache_loaded(struct node *node, struct slice row_key, struct slice record,
-                              struct slice *object)
+static void cache_keep_head(struct node *node, const struct store_row *row, struct slice head)
 {
-    enum status status = store_record_open(STORE_OBJ, row_key, record, object);
+    SCRATCH_WRITER(out, METADATA_SIZE_MAX);
+
+    write_u32(&out, row->full_size - STORE_RECORD_HEADER);
+    write_slice(&out, head);
+    if (!out.is_full)
+        (void)store_cache_put(node->state.io->cache.metadata, row->key, writer_done(&out));
+}
+
+enum status node_cache_loaded(struct node *node, const struct store_row *row, struct slice *object)
+{
+    enum status status = store_record_open(STORE_OBJ, row->key, row->value, object);
 
     /* The engine may already show a queued write whose outcome is not known yet. */
-    if (status == STATUS_OK && node->state.io->cache.limit > 0 && !node->is_read_only &&
-        !store_key_is_version(row_key) && !store_pending_get(node->pending, row_key))
-        cache_keep(node, row_key, record);
+    if (status != STATUS_OK || node->state.io->cache.limit == 0 || node->is_read_only ||
+        store_key_is_version(row->key) || store_pending_get(node->pending, row->key))
+        return status;
+    if (row->full_size) {
+        cache_keep_head(node, row, *object);
+        return status;
+    }
+    if (row->blob && row->value.size >= STORE_BODY_MIN && store_key_listed(row->key).size > 0)
+        cache_keep_large(node->state.io, row);
+    cache_keep(node, row->key, row->value);
     return status;
 }
 
@@ -150,4 +245,9 @@ enum status node_head_row(struct node *node, struct node_task *task, struct slic
     blob_drop(&held);
     task->old.headed = 0;
     return node_row_get(node, row_key, node_task_merges(task), object);
+}
+
+uint64_t node_cache_limit(const struct node *node)
+{
+    return node->state.io->cache.limit;
 }

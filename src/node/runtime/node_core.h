@@ -10,6 +10,7 @@
 #include "node_state.h"
 #include "node_walk.h"
 #include "node_value.h"
+#include "node_journal.h"
 
 /* Splits a row key like store_key_split, but omits the hash prefix. False: the key is invalid. */
 static inline bool node_row_split(struct slice row_key, struct slice *ns, struct slice *name)
@@ -168,11 +169,16 @@ void *effects_copy_items(struct effects *effects, const void *items, size_t size
 
 /* Allocates the row cache. False: no memory. */
 bool node_cache_open(struct node *node, uint64_t seed);
+void node_cache_close(struct node *node);
+/* Returns the bytes that the cache may use. */
+uint64_t node_cache_limit(const struct node *node);
+/* Returns a reference that keeps a cached record valid, or NULL. */
+struct blob *node_cache_get(struct node *node, struct slice row_key, struct slice *record);
 /* Caches a record that was committed. An empty one only removes the previous record. */
 void node_cache_stored(struct node *node, struct slice row_key, struct slice record);
-/* Verifies and caches a record that the engine has returned. Status as of store_record_open. */
-enum status node_cache_loaded(struct node *node, struct slice row_key, struct slice record,
-                              struct slice *object);
+/* Verifies and caches a record or a head that the engine has returned. Status as of
+ * store_record_open. */
+enum status node_cache_loaded(struct node *node, const struct store_row *row, struct slice *object);
 /* Remove one row from the cache, or all rows. */
 void node_cache_drop(struct node *node, struct slice row_key);
 void node_cache_clear(struct node *node);
@@ -318,7 +324,9 @@ bool node_is_in_base(const struct node *node, const struct place_owners *owners)
 /* Fills in a quorum request with the owners of a task's partition. */
 void node_coord_request(struct node *node, struct node_task *task, struct quorum_request *request,
                         struct quorum_owner *room);
-/* Starts a quorum read of a task's row, the fastest owners first. */
+/* Makes such a request need a quorum of the base set only. */
+void node_request_only_base(struct quorum_request *request, struct quorum_owner *owners);
+/* Starts a quorum read of a damaged row in the base set, the fastest owners first. */
 enum status node_owners_ask(struct node *node, struct node_task *task);
 /* Returns the last of the consecutive partitions that have the same owners as this one. */
 uint32_t node_gather_last(struct node *node, uint32_t partition);
@@ -636,7 +644,8 @@ enum status node_space_write(struct node *node, struct slice name,
  * OK, MISSING, COLD, CORRUPT, IO. */
 enum status node_row_get(struct node *node, struct slice row_key, bool is_merge,
                          struct slice *object);
-/* Verifies the checksum of a stored row and decodes its object. False: the row is damaged. */
+/* Verifies the checksum of a stored row and decodes its object, which is a head if the row is.
+ * False: the row is damaged. */
 bool node_row_decode(const struct store_row *row, struct crdt_object *object);
 /* Begins to write rows; the caller fills in who waits. NULL: no room for one more. */
 struct node_write *node_write_start(struct node *node, const struct store_row *rows,
@@ -711,6 +720,8 @@ bool node_task_runs(const struct node_task *task);
 /* Gives back what a task keeps. */
 void node_task_free(struct node_task *task);
 void node_task_free_past(struct node_task *task);
+/* Returns the time that the requests of clients and coordinators have spent here so far. */
+uint64_t node_busy_us(const struct node *node);
 /* Ends a task without a word. */
 void node_task_end(struct node *node, struct node_task *task);
 /* Gives a task its own copy of an operation; false: no memory. */
@@ -779,6 +790,9 @@ bool node_lacks(const struct node *node, uint32_t partition);
 bool node_lacks_prefix(const struct node *node, uint64_t hash_prefix);
 /* Tells whether the sums stand for the rows that are there: what may be concluded from them. */
 bool node_is_counted(const struct node *node);
+/* Returns the sync_partition_hash of a task's partition, or 0 if it may not describe the task's row
+ * as that is now. Peers with the same hash hold the same values in that row. */
+uint64_t node_partition_hash(const struct node *node, const struct node_task *task);
 /* Tells whether a row is in quarantine (repair/node_quarantine.c). */
 bool node_row_is_quarantined(const struct node *node, struct slice row_key);
 /* The same for the row of a task. */

@@ -22,11 +22,15 @@ struct node_io {
     uint64_t write_ticket, read_ticket;
     struct list atomic_waiters; /* tasks that wait for a row of an atomic write */
     uint32_t atomic_writes;     /* in flight */
+    uint64_t busy_us;           /* node_busy_us */
+    struct node_journal journal;
     bool is_reopening;
     struct node_damage damage;
     struct {
         struct store_cache *rows, *metadata; /* owned (node_cache.c) */
-        uint64_t limit;                      /* bytes of both */
+        struct map large;                    /* row key -> struct cache_large */
+        struct list used;                    /* the same, the least recently used first */
+        uint64_t large_size, limit;          /* bytes of those, and of all three */
     } cache;
     void *value_cache; /* owned: value_call.cache */
 };

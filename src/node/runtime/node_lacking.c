@@ -109,7 +109,9 @@ static void available_find_lagging(struct node *node, struct node_lacking *state
 {
     memset(state->lagging, 0, sizeof(state->lagging));
     state->lagging_digest = 0;
-    for (uint32_t p = 0; node->place && p < place_partition_count(node->place); p++) {
+    if (!node->place || !sync_has_outdated(node->sync))
+        return;
+    for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
         if (!available_is_lagging(node, p))
             continue;
         bitmap_set(state->lagging, p);

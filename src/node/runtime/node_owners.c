@@ -96,6 +96,13 @@ void node_coord_request(struct node *node, struct node_task *task, struct quorum
                                 .target_count = owners.target_count};
 }
 
+void node_request_only_base(struct quorum_request *request, struct quorum_owner *owners)
+{
+    for (uint8_t i = 0; i < request->owner_count; i++)
+        owners[i].is_target = owners[i].is_base;
+    request->target_count = request->base_count;
+}
+
 enum status node_owners_ask(struct node *node, struct node_task *task)
 {
     struct quorum_owner owners[SET_MAX];
@@ -104,10 +111,7 @@ enum status node_owners_ask(struct node *node, struct node_task *task)
     node_coord_request(node, task, &request, owners);
     /* The base set has every write that the damaged row held. The target set may have no quorum
      * without that row. */
-    for (uint8_t i = 0; task->kind == TASK_QUARANTINE && i < request.owner_count; i++) {
-        owners[i].is_target = owners[i].is_base;
-        request.target_count = request.base_count;
-    }
+    node_request_only_base(&request, owners);
     node_balance_order(node, task, &request, owners);
     return quorum_get(node->quorum, node->now, &request);
 }

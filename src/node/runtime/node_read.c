@@ -2,6 +2,18 @@
  * What is asked for here comes back as LOADED, in another step. */
 #include "node_core_impl.h"
 
+/* The tasks that may not need the body try the cache, which now has the head. */
+static void row_head_loaded(struct node *node, struct node_read *read)
+{
+    list_drain (struct node_task, task, &read->tasks, in_load) {
+        task->old.needs_body = true;
+        if (task->old.awaits_head)
+            node_task_load(node, task);
+        else if (!node_row_wait(node, task, blob_slice(read->row_key)))
+            node_task_loaded(node, task, blob_slice(read->row_key), STATUS_OVERLOAD, SLICE_NONE);
+    }
+}
+
 static void row_loaded(struct node *node, struct node_read *read, const struct event *event)
 {
     struct slice row_key = blob_slice(read->row_key), object = SLICE_NONE;
@@ -15,15 +27,18 @@ static void row_loaded(struct node *node, struct node_read *read, const struct e
         return;
     }
     if ((status == STATUS_OK || status == STATUS_END) && event->loaded.count > 0) {
-        const struct store_row *row = &event->loaded.rows[0];
-        struct slice record = row->blob ? row->value : effects_copy(node->fx, row->value);
+        struct store_row row = event->loaded.rows[0];
 
-        effects_hold_blob(node->fx, blob_take(row->blob));
-        status = node_cache_loaded(node, row_key, record, &object);
+        row.blob = row.blob ? blob_take(row.blob) : blob_keep(row.value);
+        row.value = blob_slice(row.blob);
+        effects_hold_blob(node->fx, row.blob);
+        status = node_cache_loaded(node, &row, &object);
     } else if (status == STATUS_OK || status == STATUS_END) {
         status = STATUS_MISSING;
     }
     map_remove(&node->state.io->read_by_key, row_key);
+    if (status == STATUS_OK && event->loaded.rows->full_size)
+        row_head_loaded(node, read);
     list_drain (struct node_task, task, &read->tasks, in_load)
         node_task_loaded(node, task, row_key, status, object);
     node_read_end(node, read);
@@ -90,6 +105,7 @@ void node_read_page(struct node *node, struct node_read *read, const struct stor
     effect->read.range.cut = node_cut(node);
     effect->read.range.from = effects_copy(node->fx, range->from);
     effect->read.range.until = effects_copy(node->fx, range->until);
+    effect->read.range.prefixes = effects_copy(node->fx, range->prefixes);
     metric_add(&node->metrics, METRIC_STORE_READ_DISK, 1);
 }
 
@@ -111,12 +127,16 @@ bool node_row_wait(struct node *node, struct node_task *task, struct slice row_k
 
     ensure(task->step == STEP_LOAD);
     task->old.headed = 0; /* it gets all of the row */
+    task->old.awaits_head = (task->kind == TASK_GET || task->kind == TASK_PUT) &&
+                            !task->old.needs_body && node->history.on_count == 0 &&
+                            node->state.io->cache.limit > 0;
     if (node_atomic_holds(node, row_key)) {
         list_push_back(&node->state.io->atomic_waiters, &task->in_load);
         return true;
     }
     if (!read) {
-        struct store_range range = {.family = STORE_OBJ, .from = row_key, .rows_max = 1};
+        struct store_range range = {
+            .family = STORE_OBJ, .from = row_key, .rows_max = 1, .is_brief = task->old.awaits_head};
 
         read = node_read_start(node, row_loaded, &range);
         if (!read)

@@ -127,6 +127,8 @@ struct node_write {
 
     bool is_evictable;    /* the eviction policy of its namespace does not protect the key */
     bool is_collecting;   /* it deletes rows of `partition` for garbage collection */
+    bool has_chunks;      /* the row or the one before it is a chunk or the root of chunks */
+    bool needs_count;     /* see the hook of that name */
     bool deletes_root;    /* of a set or map */
     bool changes_listing; /* it creates, deletes or locks a key, or changes its expiry */
     bool had_before, was_dead, is_dead, was_split, is_split; /* nothing live; several values */
@@ -137,6 +139,7 @@ struct node_write {
         uint64_t promised;              /* the bound for promises that it stores; 0: none */
         uint64_t changes[SYNCED_LISTS]; /* of the lists that it stores whole; 0: it does not */
     } persisted;
+    uint64_t journaled;      /* the number of its last entry in the journal; 0: it has none */
     uint64_t newest;         /* largest stamp in the object, if somebody watches */
     uint64_t gc_due;         /* wall ms at which the object will need a GC round; 0: never */
     uint64_t gone, had_gone; /* crdt_object_gone of the row, and of the one before */

@@ -14,8 +14,7 @@ enum status node_row_get(struct node *node, struct slice row_key, bool is_merge,
     *object = SLICE_NONE;
     if (known && known->size == 0)
         return STATUS_MISSING; /* its deletion or its drop is queued */
-    known =
-        known ? blob_take(known) : store_cache_get(node->state.io->cache.rows, row_key, &record);
+    known = known ? blob_take(known) : node_cache_get(node, row_key, &record);
     if (known) {
         metric_add(&node->metrics, METRIC_STORE_READ_CACHE, 1);
         effects_hold_blob(node->fx, known);
@@ -28,7 +27,7 @@ enum status node_row_get(struct node *node, struct slice row_key, bool is_merge,
         return status;
     effects_hold_pin(node->fx, &node->ports.store, pin);
     metric_add(&node->metrics, METRIC_STORE_READ_CACHE, 1);
-    return node_cache_loaded(node, row_key, pin.value, object);
+    return node_cache_loaded(node, &(struct store_row){.key = row_key, .value = pin.value}, object);
 }
 
 bool node_row_decode(const struct store_row *row, struct crdt_object *object)
@@ -36,7 +35,8 @@ bool node_row_decode(const struct store_row *row, struct crdt_object *object)
     struct slice body;
 
     return store_record_open(STORE_OBJ, row->key, row->value, &body) == STATUS_OK &&
-           crdt_object_decode(body, object) == STATUS_OK;
+           (row->full_size ? crdt_object_decode_head(body, object)
+                           : crdt_object_decode(body, object)) == STATUS_OK;
 }
 
 /* --- writes */
@@ -117,6 +117,7 @@ static void write_note(struct node *node, struct node_write *write, const struct
     write->is_split = node_object_has_conflict(object);
     write->bytes = row_key.size + write->record->size;
     write->had_bytes = write->had_before ? row_key.size + STORE_RECORD_HEADER + task->old.size : 0;
+    write->has_chunks = task->old.has_chunks;
     write->deletes_root = task->old.is_root && crdt_object_types(object) == 0;
     node_call_hooks(row_queued, node, write, row_key, object);
 }
@@ -239,6 +240,8 @@ enum status node_write_row(struct node *node, struct node_task *task, struct sli
     write_note(node, write, task, row_key, object);
     effects_hold_blob(node->fx, blob_take(write->row_key));
     write_rows(write, task, row_key, object, out);
+    out->all->may_use_volume = record->size >= STORE_BODY_MIN && node_is_upgraded(node);
+    node_journal_write(node, write, row_key);
     return STATUS_OK;
 }
 
@@ -412,8 +415,7 @@ static void io_close(struct node *node)
     }
     node->value_type->free_cache(io->value_cache);
     store_pending_delete(node->pending);
-    store_cache_delete(io->cache.rows);
-    store_cache_delete(io->cache.metadata);
+    node_cache_close(node);
     map_close(&io->read_by_key);
     pool_close(&node->writes);
     pool_close(&io->reads);

@@ -99,10 +99,13 @@ struct node_subsystem {
     /* A GC round has read a page. The subsystem may keep a row in `kept` for the next page. */
     void (*page_scanned)(struct node *node, const struct store_row *rows, uint32_t count,
                          struct blob **kept);
-    /* A count has read the current content of a row, for example after a crash. */
+    /* A count or a start has read the current content of a row. */
     void (*row_counted)(struct node *node, struct slice row_key, const struct crdt_object *object);
-    /* The peer is stopping. Sets a bit for each partition that the next start must count. */
-    void (*needs_count)(struct node *node, uint8_t *partitions);
+    /* Appends the hash prefixes of the rows that the next start must pass to `row_counted`. For a
+     * row that is written later, `row_queued` must set `needs_count`. */
+    void (*needs_count)(struct node *node, struct buffer *prefixes);
+    /* Returns whether a namespace may have rows in the partitions of a replica class. */
+    bool (*may_store)(struct node *node, struct slice ns, unsigned class);
     void (*purged)(struct node *node, uint32_t partition); /* its outdated rows are being deleted */
     void (*rows_lost)(struct node *node);                  /* see node_history_note_loss */
     /* These return whether garbage collection must keep a strong key for now, or delay a step. */

@@ -52,12 +52,14 @@ enum node_task_step {
 
 /* The row of ours that a task replaces or shows, as it was. */
 struct task_old {
-    bool is_dead, is_split; /* nothing in it is live; several values */
-    bool is_root;           /* it is the live root of a set or map */
-    bool is_locked;         /* by a transaction */
-    uint32_t size, headed;  /* its bytes without the key; the same if we have but its head */
-    uint64_t revision;      /* of a key with one order; 0: it never had a value */
-    uint64_t gone;          /* when nothing in it lives any more; 0: that was not looked at */
+    bool is_dead, is_split;       /* nothing in it is live; several values */
+    bool is_root;                 /* it is the live root of a set or map */
+    bool is_locked;               /* by a transaction */
+    bool has_chunks;              /* it is the root of a large collection */
+    bool awaits_head, needs_body; /* the head is read first; that has not been enough */
+    uint32_t size, headed;        /* its bytes without the key; the same if we have but its head */
+    uint64_t revision;            /* of a key with one order; 0: it never had a value */
+    uint64_t gone;                /* when nothing in it lives any more; 0: that was not looked at */
     /* In a namespace with history (node_retain.c): */
     struct retained *retained; /* valid only in the step that has loaded the row */
     struct version_row version_row;
@@ -85,21 +87,22 @@ struct sequenced {
 
 /* How far this peer is with an operation that it coordinates (node_coord.c). */
 struct task_coord {
-    bool is_behind_others; /* a write reads first: node_trail.c, or a sequenced update */
-    bool is_read_done;     /* the quorum read before a conditional write is over */
-    bool is_settled;       /* and quorums held exactly `object` */
-    bool is_written;       /* `object` holds our own new dot: a retry sends the same */
-    bool is_sent;          /* and it has left: it may be stored somewhere */
-    bool was_sent;         /* in a try before this one */
-    bool is_root_sent;     /* the root of the element's collection may have been created */
-    bool is_decided;       /* a Paxos round has committed `verdict` */
-    bool has_siblings;     /* a replica has reported siblings with its acknowledgement */
-    bool is_second;        /* the value under `dot` is written again, to replace its siblings */
-    bool is_retracted;     /* or deleted again, because the key has another type */
-    bool is_alone;         /* STEP_WRITE: nobody else owns the row, quorum does not know of it */
-    uint64_t alone;        /* the layout in which only this peer owns the row; 0: others do */
-    struct dot dot;        /* of the write; stamp 0: it makes none, what is there spreads */
-    uint64_t expires;      /* of the value written: wall ms, 0 never */
+    bool is_behind_others;   /* a write reads first: node_trail.c, or a sequenced update */
+    bool is_read_done;       /* the quorum read before a conditional write is over */
+    bool is_settled;         /* and quorums held exactly `object` */
+    bool is_written;         /* `object` holds our own new dot: a retry sends the same */
+    bool is_sent;            /* and it has left: it may be stored somewhere */
+    bool was_sent;           /* in a try before this one */
+    bool is_root_sent;       /* the root of the element's collection may have been created */
+    bool is_decided;         /* a Paxos round has committed `verdict` */
+    bool has_siblings;       /* a replica has reported siblings with its acknowledgement */
+    bool is_second;          /* the value under `dot` is written again, to replace its siblings */
+    bool is_retracted;       /* or deleted again, because the key has another type */
+    bool is_alone;           /* STEP_WRITE: nobody else owns the row, quorum does not know of it */
+    uint64_t alone;          /* the layout in which only this peer owns the row; 0: others do */
+    uint64_t partition_hash; /* node_partition_hash when the local row was read */
+    struct dot dot;          /* of the write; stamp 0: it makes none, what is there spreads */
+    uint64_t expires;        /* of the value written: wall ms, 0 never */
     bool is_created, is_unchanged; /* as in struct node_outcome */
     struct sequenced sequenced;
     struct blob *counted; /* what an increment first wrote; a retry may send a newer object */
@@ -254,6 +257,8 @@ struct task_events {
 struct task_row {
     uint16_t batch;        /* its index among the batches of anti-entropy; TASK_ROW: + 1, or 0 */
     bool is_last;          /* TASK_MERGE of a strong key: too few owners can agree */
+    bool is_checked;       /* the same: the other replicas have been asked for their versions */
+    bool is_chosen;        /* the same: a majority holds the version of the copy */
     bool is_carried;       /* TASK_ROW: misplaced */
     uint64_t carried_from; /* the prefix of the row key that it had */
     uint64_t kept_ms;      /* TASK_ROW: node_gc_kept_ms at its owners */

@@ -48,7 +48,7 @@ static const uint16_t task_steps[] = {
     [TASK_PROMISE] = STEPS_ROW | STEP(STEP_WRITE),
     [TASK_LOG] = STEPS_ROW | STEP(STEP_READ) | STEP(STEP_WRITE),
     [TASK_PUT] = STEPS_ROW | STEP(STEP_WRITE),
-    [TASK_MERGE] = STEPS_MERGE,
+    [TASK_MERGE] = STEPS_MERGE | STEP(STEP_READ),
     [TASK_REPAIR] = STEPS_MERGE,
     [TASK_SETTLE] = STEPS_ROW | STEP(STEP_WRITE),
     [TASK_QUARANTINE] = STEPS_MERGE | STEP(STEP_READ),
@@ -119,9 +119,18 @@ static void task_leaves(struct node *node, struct node_task *task)
     task->away.to = task->away.too = 0;
 }
 
+uint64_t node_busy_us(const struct node *node)
+{
+    return node->state.io->busy_us;
+}
+
 void node_task_end(struct node *node, struct node_task *task)
 {
+    const uint64_t counted_max = INSTANT_MS(50); /* a long poll is mostly idle */
+
     ensure(task->id != 0);
+    if (node_task_runs(task) || task->kind == TASK_PUT || task->kind == TASK_GET)
+        node->state.io->busy_us += instant_min(node->now - task->started, counted_max);
     if (node_task_runs(task))
         task_leaves(node, task);
     heap_remove(&node->timers, &task->timer.in_timers);

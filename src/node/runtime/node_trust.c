@@ -47,3 +47,14 @@ struct slice node_sloppy_says(struct node *node, uint32_t partition,
     sync_ballot_write(sync_ballot(node->sync, partition), &out);
     return writer_done(&out);
 }
+
+uint64_t node_partition_hash(const struct node *node, const struct node_task *task)
+{
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
+
+    if (!node_is_counted(node) || node->is_lacking || node->is_read_only ||
+        node->quarantined.count > 0 ||
+        store_pending_get(node->pending, node_task_key(task, buffer)))
+        return 0;
+    return sync_partition_hash(node->sync, place_partition(node->place, task->hash_prefix));
+}

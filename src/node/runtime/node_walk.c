@@ -119,7 +119,7 @@ uint64_t node_walk_at_once(struct node *node)
 /* Returns a row's key in the order of the walk. A check also returns rows of the other family. */
 static struct slice walk_key(const struct node_walk *walk, const struct store_row *row)
 {
-    if (!walk->kind->is_checking || row->family == walk->kind->family)
+    if (!walk->is_pairing || row->family == walk->kind->family)
         return row->key;
     return row->family == STORE_OBJ ? store_key_listed(row->key) : row[-1].key;
 }
@@ -190,8 +190,12 @@ static void walk_read(struct node *node, struct node_timer *timer)
     range.rows_max = kind->rows_max ? kind->rows_max : SCAN_ROWS_MAX;
     range.bytes_max = kind->bytes_max ? kind->bytes_max : WALK_BYTES_MAX;
     range.is_passing = true;
-    range.is_joined = kind->is_checking && kind->family == STORE_IDX;
-    range.is_paired = kind->is_checking && kind->family == STORE_OBJ;
+    range.is_brief = kind->is_brief;
+    if (walk->whole.size > 0)
+        store_range_limit_bodies(&range, walk->whole);
+    range.prefixes = walk->prefixes;
+    range.is_joined = walk->is_pairing && kind->family == STORE_IDX;
+    range.is_paired = walk->is_pairing && kind->family == STORE_OBJ;
     range.drops_caches = kind->is_checking && kind->family == STORE_SYS && !walk->next;
     walk->read = node_read_start(node, walk_loaded, &range);
     if (!walk->read) {

@@ -29,8 +29,8 @@ struct walk_note {
 struct walk_kind {
     enum store_family family;
     uint32_t rows_max, bytes_max; /* of a page; 0: SCAN_ROWS_MAX and 1 MiB */
-    bool
-        is_checking; /* it also compares rows with the key index, and empties the engine's caches */
+    bool is_brief;                /* as in struct store_range */
+    bool is_checking;             /* it empties the engine's caches, to read from the disk */
     /* False: the page ends before this row, which is read again after a pause. */
     bool (*row)(struct node *node, const struct store_row *row);
     /* STATUS_END, or the error of a page. node_walk_resume tries again after an error. */
@@ -48,7 +48,10 @@ struct node_walk {
     struct node_timer timer;
     const struct walk_kind *kind;
     bool is_running;
-    bool is_stale; /* the page in flight must be read again */
+    bool is_stale;   /* the page in flight must be read again */
+    bool is_pairing; /* the next page also compares rows with the key index; set by the owner */
+    struct slice prefixes; /* borrowed; as in struct store_range; set by the owner */
+    struct slice whole;    /* borrowed; if not empty, only this namespace's bodies are read */
     uint32_t partition;
     uint32_t pages;         /* read so far; its owner may reset that */
     struct blob *next;      /* the first key of the next page; NULL: the beginning */

@@ -7,8 +7,8 @@
 #include "repair/node_repair.h"
 
 #define PAGE_BYTES_MAX (1u << 20) /* bytes of one peer's page */
-/* A page has no values, but they are read with their metadata. It ends early after this time, so
- * that large values or a slow disk do not delay it beyond the request's deadline. */
+/* Values that are not in a volume are read with their metadata. A page ends early after this time,
+ * so that they or a slow disk do not delay it beyond the request's deadline. */
 #define PAGE_US INSTANT_MS(500)
 /* Keys that are requested by name are read in ranges, because each read takes a loop iteration. A
  * range has this many rows for each named key that the previous one has covered. */
@@ -91,6 +91,7 @@ static void list_range(struct node *node, const struct message_list *list,
         room[HASH_PREFIX_SIZE + low.size++] = 0; /* the smallest key behind it */
     }
     *range = (struct store_range){.family = STORE_IDX,
+                                  .is_brief = true,
                                   .is_joined = true,
                                   .from = effects_copy(node->fx, low),
                                   .until = *until,
@@ -123,8 +124,11 @@ static struct slice page_behind(struct node *node, const struct node_read *read,
  * no key is left, BAD or MEMORY. */
 static enum status page_read_named(struct node *node, struct node_read *read, uint32_t rows)
 {
-    struct store_range range = {
-        .family = STORE_IDX, .is_joined = true, .rows_max = rows, .bytes_max = PAGE_BYTES_MAX};
+    struct store_range range = {.family = STORE_IDX,
+                                .is_joined = true,
+                                .is_brief = true,
+                                .rows_max = rows,
+                                .bytes_max = PAGE_BYTES_MAX};
     struct reader in = reader_over(blob_slice(read->row_key));
     struct slice last = SLICE_NONE;
 
@@ -219,7 +223,7 @@ void node_list_asked(struct node *node, uint64_t peer, const struct frame *frame
 static bool list_pack(struct node *node, struct node_read *read, const struct store_row *row)
 {
     struct crdt_object *object = &node->object_a;
-    struct slice body, ns, key = SLICE_NONE;
+    struct slice ns, key = SLICE_NONE;
     uint64_t prefix = 0;
     size_t size;
     uint8_t *room;
@@ -231,9 +235,8 @@ static bool list_pack(struct node *node, struct node_read *read, const struct st
     }
     if (row->family == STORE_IDX)
         node_index_corrupt(node, row);
-    else if (store_record_open(STORE_OBJ, row->key, row->value, &body) != STATUS_OK ||
-             store_key_split(row->key, &prefix, &ns, &key) != STATUS_OK ||
-             crdt_object_decode(body, object) != STATUS_OK)
+    else if (!node_row_decode(row, object) ||
+             store_key_split(row->key, &prefix, &ns, &key) != STATUS_OK)
         node_row_quarantine(node, row->key);
     read->is_bad = row->family == STORE_IDX || node_row_is_quarantined(node, row->key);
     if (read->is_bad)
@@ -359,6 +362,7 @@ void node_list_loaded(struct node *node, struct node_read *read, const struct ev
         write_u8(&out, 0);
 
         struct store_range range = {.family = STORE_IDX,
+                                    .is_brief = true,
                                     .is_joined = true,
                                     .from = writer_done(&out),
                                     .until = blob_slice(read->until),

@@ -422,6 +422,8 @@ static enum status scan_read(struct node *node, uint64_t peer, uint64_t request,
     uint32_t limit = scan->limit == 0 || scan->limit > SCAN_ROWS_MAX ? SCAN_ROWS_MAX : scan->limit;
 
     range.rows_max = limit;
+    if (scan->head.size == 0)
+        store_range_limit_bodies(&range, scan->ns);
     if (range.bytes_max > SCAN_BYTES_MAX)
         range.bytes_max = SCAN_BYTES_MAX;
     if (scan->head.size > 0 && !node_row_namespace(scan->head, &ns))

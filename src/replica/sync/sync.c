@@ -8,12 +8,13 @@
  *   root            all partitions two peers share          one keyed hash, 12 bytes
  *   depth 1, 2      ranges of partitions, 32 x 64 nodes     sums of sums        (sync_tree.c)
  *   depth 3         2^14 partitions, 8 below each node      the sums kept up    (sync_trie.c)
+ *   one key         if no other differs                     from the sums       (sync_locate.c)
  *   sub-ranges      about 8 rows each, by key hash          from a listing      (sync_split.c)
  *   rows            8 bytes of fingerprint                  from a listing      (sync_leaf.c)
  *
  * Above the partitions that is possible because sums add up: a node is a pass over the sums below
  * it, 16,384 additions for all of a level. Below them a listing of one partition is short, and only
- * differing partitions are listed. So memory stays 20 bytes a partition, whatever is stored.
+ * differing partitions are listed. So memory stays 36 bytes a partition, whatever is stored.
  *
  * The two sides take turns in descending, each message one level deeper, and the rows lacking come
  * as the answer to what is held: one difference is found and repaired in 7 messages, where a
@@ -197,11 +198,11 @@ void sync_use(struct sync *sync, uint32_t partitions)
     sync->version++;
 }
 
-void sync_change(struct sync *sync, uint32_t partition, const struct hash16 *before,
-                 const struct hash16 *after)
+void sync_change(struct sync *sync, uint32_t partition, uint64_t position,
+                 const struct hash16 *before, const struct hash16 *after)
 {
     ensure(partition < sync->config.partitions);
-    sync_sum_change(&sync->sums[partition], before, after);
+    sync_sum_change(&sync->sums[partition], position, before, after);
     sync->version++;
 }
 
@@ -217,9 +218,10 @@ void sync_count_begin(struct sync *sync)
     sync->count = (struct sync_sum){.count = 0};
 }
 
-void sync_count_change(struct sync *sync, const struct hash16 *before, const struct hash16 *after)
+void sync_count_change(struct sync *sync, uint64_t position, const struct hash16 *before,
+                       const struct hash16 *after)
 {
-    sync_sum_change(&sync->count, before, after);
+    sync_sum_change(&sync->count, position, before, after);
 }
 
 void sync_count_end(struct sync *sync, uint32_t partition)
@@ -230,9 +232,9 @@ void sync_count_end(struct sync *sync, uint32_t partition)
     sync_stable_fingerprint_add(sync, partition); /* the number counts in the comparison */
 }
 
-void sync_sum_put(struct sync *sync, uint32_t partition, const struct hash16 *sum, uint32_t rows)
+void sync_sum_put(struct sync *sync, uint32_t partition, const struct sync_sum *sum)
 {
-    sync->count = (struct sync_sum){.count = rows, .sum = *sum};
+    sync->count = *sum;
     sync_count_end(sync, partition);
 }
 
@@ -254,14 +256,27 @@ void sync_reset(struct sync *sync)
     sync_run(sync);
 }
 
-struct hash16 sync_fingerprint(const struct sync *sync, uint32_t partition, uint32_t *count)
+struct sync_sum sync_sum_get(const struct sync *sync, uint32_t partition)
 {
-    struct sync_sum rows = sync->sums[partition];
+    struct sync_sum rows;
 
     ensure(partition < sync->config.partitions);
+    rows = sync->sums[partition];
     sync_stable_fingerprint_take(sync, partition, &rows);
+    return rows;
+}
+
+struct hash16 sync_fingerprint(const struct sync *sync, uint32_t partition, uint32_t *count)
+{
+    struct sync_sum rows = sync_sum_get(sync, partition);
+
     *count = rows.count;
     return rows.sum;
+}
+
+uint64_t sync_partition_hash(const struct sync *sync, uint32_t partition)
+{
+    return bytes_load_u64(sync->sums[partition].sum.bytes + 8);
 }
 
 /* --- rounds */

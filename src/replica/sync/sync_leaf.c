@@ -14,6 +14,8 @@ static bool leaf_get_is_good(const struct message_ae_leaf_get *get)
     if (get->after.size > STORE_KEY_SIZE_MAX || get->until.size > STORE_KEY_SIZE_MAX ||
         (get->until.size > 0 && slice_compare(get->after, get->until) >= 0))
         return false;
+    if (get->digest.size > 0)
+        return get->digest.size == SYNC_DIGEST_SIZE && get->sums.size == 0;
     if (get->sums.size > 0)
         return get->sums.size % SYNC_HASH_SIZE == 0 && get->mask.size == 0 && rows == 0 &&
                sync_split_is_count(get->sums.size / SYNC_HASH_SIZE);
@@ -30,6 +32,8 @@ static void leaf_ask(struct sync_leaf *leaf, const struct message_ae_leaf_get *g
     leaf->partition = get->partition;
     leaf->question = get->question;
     leaf->is_bulk = get->is_bulk;
+    leaf->located = LOCATED_UNKNOWN;
+    leaf->position = 0;
     leaf->is_sums = get->sums.size > 0;
     leaf->split = (uint32_t)(leaf->is_sums ? get->sums.size / SYNC_HASH_SIZE : get->mask.size * 8);
     memset(leaf->mask, 0, sizeof(leaf->mask));
@@ -56,6 +60,16 @@ static bool leaf_is_open(const struct sync *sync, const struct sync_serve *serve
     return config->is_shared(config->context, serve->peer, partition);
 }
 
+static void leaf_locate(const struct sync *sync, struct sync_leaf *leaf, struct slice digest)
+{
+    struct sync_sum ours = sync_sum_get(sync, leaf->partition), theirs = {.count = 0};
+
+    memcpy(theirs.sum.bytes, digest.data, sizeof(theirs.sum));
+    memcpy(theirs.weighted.bytes, digest.data + sizeof(theirs.sum), sizeof(theirs.weighted));
+    leaf->located = ours.count == 0 ? LOCATED_EQUAL : sync_locate(&ours, &theirs, &leaf->position);
+    leaf->state = LEAF_READY;
+}
+
 void sync_leaf_get(struct sync *sync, struct sync_serve *serve, uint64_t layout,
                    const struct message_ae_leaf_get *get)
 {
@@ -78,6 +92,8 @@ void sync_leaf_get(struct sync *sync, struct sync_serve *serve, uint64_t layout,
         leaf->status = STATUS_NOT_OWNER; /* silence would hold up all the asker wants of others */
     if (leaf->status != STATUS_OK || sync->sums[get->partition].count == 0)
         leaf->state = LEAF_READY; /* having nothing needs no look at the store */
+    if (leaf->status == STATUS_OK && get->digest.size > 0)
+        leaf_locate(sync, leaf, get->digest);
 }
 
 /* --- comparing */
@@ -107,7 +123,7 @@ static void leaf_compare_sums(struct sync_leaf *leaf, const struct sync_page *pa
 
     for (uint32_t i = 0; i < count; i++)
         if (!sync_fingerprint_is_none(&page->rows[i].fingerprint))
-            sync_split_add(sums, leaf->split, sync_split_prefix(page->rows[i].key),
+            sync_split_add(sums, leaf->split, sync_position(page->rows[i].key),
                            bytes_load_u64(page->rows[i].fingerprint.bytes));
     for (uint32_t i = 0; i < leaf->split; i++)
         if (read_u64(&in) != sums[i] || leaf->covered.size > 0)
@@ -126,7 +142,7 @@ static uint32_t leaf_compare_rows(struct sync_leaf *leaf, const struct sync_page
         size_t found = at;
 
         if (sync_fingerprint_is_none(&row->fingerprint) ||
-            !sync_split_has(leaf->mask, leaf->split, sync_split_prefix(row->key)))
+            !sync_split_has(leaf->mask, leaf->split, sync_position(row->key)))
             continue;
         while (found < leaf->asked.size &&
                memcmp(leaf->asked.data + found, row->fingerprint.bytes, SYNC_HASH_SIZE) != 0)
@@ -184,7 +200,8 @@ static void leaf_list(struct sync *sync, struct sync_serve *serve, struct sync_l
                                .token = sync_token_next(sync),
                                .partition = leaf->partition,
                                .is_bulk = leaf->is_bulk,
-                               .after = sync_key_slice(&leaf->after)};
+                               .after = sync_key_slice(&leaf->after),
+                               .until = sync_key_slice(&leaf->until)};
 
     leaf->token = list.token;
     leaf->state = LEAF_LISTING;
@@ -207,11 +224,14 @@ static void leaf_give(struct sync *sync, struct sync_serve *serve, struct sync_l
 
 static void leaf_send(struct sync *sync, struct sync_serve *serve, struct sync_leaf *leaf)
 {
-    struct message answer = {.kind = MESSAGE_AE_LEAF,
-                             .ae_leaf = {.status = (uint8_t)leaf->status,
-                                         .round = serve->number,
-                                         .partition = leaf->partition,
-                                         .question = leaf->question}};
+    struct message answer = {
+        .kind = MESSAGE_AE_LEAF,
+        .ae_leaf = {.status = (uint8_t)leaf->status,
+                    .round = serve->number,
+                    .partition = leaf->partition,
+                    .question = leaf->question,
+                    .located = (uint8_t)leaf->located,
+                    .position = leaf->located == LOCATED_ONE ? leaf->position : 0}};
     const struct sync_ballot *ballot = sync_ballot(sync, leaf->partition);
     struct writer out = writer_local(SYNC_BALLOT_SIZE_MAX);
 

@@ -15,19 +15,29 @@
 
 /* --- fingerprints (sync_trie.c) */
 
-struct sync_sum {
-    struct hash16 sum; /* of the rows' fingerprints, modulo 2^128, big-endian */
-    uint32_t count;    /* rows */
-};
-
 /* sync_sum_change takes `before` out and puts `after` in; an all-zero one stands for no row. */
-void sync_sum_change(struct sync_sum *sum, const struct hash16 *before, const struct hash16 *after);
+void sync_sum_change(struct sync_sum *sum, uint64_t position, const struct hash16 *before,
+                     const struct hash16 *after);
 /* sync_sum_add adds the rows of `other`. */
 void sync_sum_add(struct sync_sum *sum, const struct sync_sum *other);
 /* sync_sum_shift adds a fingerprint that is no row's, or takes it out again. */
 void sync_sum_shift(struct sync_sum *sum, const struct hash16 *fingerprint, bool is_added);
 /* sync_fingerprint_is_none tells whether a fingerprint is all zero: a row that is not compared. */
 bool sync_fingerprint_is_none(const struct hash16 *fingerprint);
+
+/* --- finding a difference from two digests (sync_locate.c) */
+
+#define SYNC_DIGEST_SIZE 32u
+#define SYNC_LOCATE_ROWS 3u /* from so many rows of ours, that is tried before they are listed */
+
+enum sync_located { LOCATED_UNKNOWN, LOCATED_EQUAL, LOCATED_ONE }; /* on the wire */
+
+/* sync_weighted_change updates the weighted sum for sync_sum_change. */
+void sync_weighted_change(struct hash16 *weighted, uint64_t position, const struct hash16 *before,
+                          const struct hash16 *after);
+/* sync_locate compares two digests. LOCATED_ONE: only rows at `position` differ. */
+enum sync_located sync_locate(const struct sync_sum *a, const struct sync_sum *b,
+                              uint64_t *position);
 
 /* --- numbers of partitions (sync_stable.c) */
 
@@ -67,8 +77,6 @@ void sync_tree_compare(const struct sync *sync, const uint8_t *shared, struct sl
 
 /* sync_split_count returns how many sub-ranges so many rows are cut into: a power of two. */
 uint32_t sync_split_count(uint32_t rows);
-/* sync_split_prefix returns what a row's sub-range is taken from: the first 8 bytes of its key. */
-uint64_t sync_split_prefix(struct slice key);
 /* sync_split_add adds a row to the sum of its sub-range. */
 void sync_split_add(uint64_t *sums, uint32_t count, uint64_t prefix, uint64_t fingerprint);
 /* sync_split_has tells whether a row is of a sub-range in the mask; count 0: all are. */
@@ -119,6 +127,8 @@ void sync_key_keep(struct sync_key *room, struct slice key);
 
 /* --- one partition being pulled (sync_pull.c, sync_want.c)
  *
+ *   FREE -> [LOCATE -> LOCATED ->] LIST ...
+ *           digest     leaf
  *   FREE -> LIST -> OWN -> [NARROW -> MASK ->] HAVE -> PAGE -> WANT -> ITEMS -> MERGE -> WANT ...
  *           list    listed  sums      leaf     prints  leaf    fetch   items    merged
  *                                                      items ----------------->
@@ -126,15 +136,17 @@ void sync_key_keep(struct sync_key *room, struct slice key);
  *           next range | pulled   */
 enum sync_pull_state {
     PULL_FREE,
-    PULL_LIST,   /* to list our own rows behind `after` */
-    PULL_OWN,    /* sync_listed is awaited */
-    PULL_NARROW, /* to send the sums of sub-ranges */
-    PULL_MASK,   /* the AE_LEAF about them is awaited */
-    PULL_HAVE,   /* to send the fingerprints of our rows */
-    PULL_PAGE,   /* the AE_LEAF or AE_ITEMS about them is awaited */
-    PULL_WANT,   /* to fetch what is wanted, or to go on */
-    PULL_ITEMS,  /* AE_ITEMS is awaited */
-    PULL_MERGE,  /* sync_merged is awaited */
+    PULL_LOCATE,  /* to send our digest */
+    PULL_LOCATED, /* the AE_LEAF about it is awaited */
+    PULL_LIST,    /* to list our own rows behind `after` */
+    PULL_OWN,     /* sync_listed is awaited */
+    PULL_NARROW,  /* to send the sums of sub-ranges */
+    PULL_MASK,    /* the AE_LEAF about them is awaited */
+    PULL_HAVE,    /* to send the fingerprints of our rows */
+    PULL_PAGE,    /* the AE_LEAF or AE_ITEMS about them is awaited */
+    PULL_WANT,    /* to fetch what is wanted, or to go on */
+    PULL_ITEMS,   /* AE_ITEMS is awaited */
+    PULL_MERGE,   /* sync_merged is awaited */
 };
 
 struct sync_pull {
@@ -143,7 +155,9 @@ struct sync_pull {
     uint32_t question; /* of the AE_LEAF_GET or AE_FETCH under way */
     uint32_t reserved; /* of the merge reserved for rows that may come; 0: none */
     uint16_t partition;
-    bool is_last;                     /* nothing follows the range */
+    bool is_last;     /* nothing follows the range */
+    uint8_t end_size; /* not 0: nothing after `end` differs */
+    uint8_t end[STORE_PREFIX_END_SIZE];
     bool is_rest_empty;               /* we had no row after the start of the range */
     uint32_t split;                   /* sub-ranges told apart; 0: none */
     uint8_t mask[SYNC_MASK_SIZE_MAX]; /* those that differ */
@@ -197,8 +211,10 @@ struct sync_leaf {
     enum status status;
     uint32_t token, question;
     uint16_t partition;
-    bool is_bulk; /* as in AE_LEAF_GET */
-    bool is_sums; /* asked for a mask, not for rows */
+    bool is_bulk;              /* as in AE_LEAF_GET */
+    bool is_sums;              /* asked for a mask, not for rows */
+    enum sync_located located; /* the answer to a digest */
+    uint64_t position;
     uint32_t split;
     uint8_t mask[SYNC_MASK_SIZE_MAX];
     struct buffer asked; /* the asker's sums or fingerprints */
@@ -224,6 +240,7 @@ struct sync {
     struct sync_stable *stables; /* owned: one per partition */
     uint32_t *numbers;           /* owned: those of their ballots, which every write looks at */
     uint64_t dead;               /* sum of theirs */
+    uint32_t outdated;           /* partitions for which sync_is_outdated is true */
     uint64_t version;            /* of sums and numbers */
     uint8_t *bits;               /* owned: all bit sets */
     uint8_t *shared;             /* a set for one answer: what is shared with its asker */

@@ -3,6 +3,8 @@
  * differs too, sub-ranges are told apart first, and only rows of those that differ are spelled.
  *
  *   A                                                     B
+ *   |--- AE_LEAF_GET digest -------------------------------->|   (if only one key differs, the rest
+ *   |<-- AE_LEAF the position that differs, if it is one ----|    concerns only its rows)
  *   |--- AE_LEAF_GET sums of sub-ranges -------------------->|   (left out for few rows, and when
  *   |<-- AE_LEAF mask of those that differ ------------------|    few partitions differ)
  *   |--- AE_LEAF_GET fingerprints of our rows in them ------>|
@@ -22,7 +24,7 @@ void sync_pull_start(struct sync_pull *pull, uint16_t partition)
     ensure(pull->state == PULL_FREE && pull->reserved == 0);
     pull->state = PULL_LIST;
     pull->partition = partition;
-    pull->after.size = 0;
+    pull->after.size = pull->end_size = 0;
     pull->token = 0;
     pull->is_rest_empty = false;
     if (!pull->page.data) /* here, so that pulls that were never used take no memory */
@@ -85,10 +87,10 @@ static uint32_t pull_split(const struct sync_round *round, uint32_t rows)
     return is_split ? sync_split_count(rows) : 0;
 }
 
-/* Begins a range that ends with `until`; empty: with the partition. */
+/* Begins a range that ends with `until`; empty: with all that may differ. */
 static void pull_begin(struct sync_round *round, struct sync_pull *pull, struct slice until)
 {
-    sync_key_keep(&pull->until, until);
+    sync_key_keep(&pull->until, until.size > 0 ? until : slice_of(pull->end, pull->end_size));
     pull->is_last = until.size == 0;
     pull->is_rest_empty = pull->is_last && pull->page.size == 0;
     pull->want_at = pull->fetch_end = 0;
@@ -118,7 +120,7 @@ bool sync_pull_listed(struct sync *sync, struct sync_round *round, struct sync_p
     for (uint32_t i = 0; i < count; i++) {
         if (sync_fingerprint_is_none(&page->rows[i].fingerprint))
             continue;
-        write_u64(&out, sync_split_prefix(page->rows[i].key));
+        write_u64(&out, sync_position(page->rows[i].key));
         write_bytes(&out, page->rows[i].fingerprint.bytes, SYNC_HASH_SIZE);
     }
     pull->page.size += out.size;
@@ -131,10 +133,26 @@ bool sync_pull_listed(struct sync *sync, struct sync_round *round, struct sync_p
 static struct sync_pull *pull_find(struct sync_round *round, const struct message_ae_leaf *leaf)
 {
     array_each (struct sync_pull, pull, round->pulls, SYNC_PULLS)
-        if ((pull->state == PULL_MASK || pull->state == PULL_PAGE) &&
+        if ((pull->state == PULL_LOCATED || pull->state == PULL_MASK || pull->state == PULL_PAGE) &&
             pull->question == leaf->question && pull->partition == leaf->partition)
             return pull;
     return NULL;
+}
+
+/* Narrows the pull to the rows that may differ. */
+static bool pull_located(struct sync_pull *pull, const struct message_ae_leaf *leaf)
+{
+    uint8_t prefix[8];
+
+    pull->state = leaf->located == LOCATED_EQUAL ? PULL_WANT : PULL_LIST;
+    pull->is_last = true;
+    pull->want_at = pull->page.size;
+    if (leaf->located != LOCATED_ONE)
+        return true;
+    bytes_store_u64(prefix, leaf->position << (64 - 8 * HASH_PREFIX_SIZE));
+    sync_key_keep(&pull->after, slice_of(prefix, HASH_PREFIX_SIZE));
+    pull->end_size = (uint8_t)store_key_prefix_end(sync_key_slice(&pull->after), pull->end).size;
+    return true;
 }
 
 /* Which sub-ranges differ. With none our rows of the range are theirs. */
@@ -196,6 +214,8 @@ bool sync_pull_leaf(struct sync *sync, struct sync_round *round, const struct me
         sync_pull_fail(sync, round, pull, STATUS_STALE);
         return true;
     }
+    if (pull->state == PULL_LOCATED)
+        return pull_located(pull, leaf);
     if (pull->state == PULL_MASK)
         return pull_masked(pull, leaf);
     return pull_named(sync, round, pull, leaf);
@@ -209,7 +229,8 @@ static void pull_list(struct sync *sync, struct sync_round *round, struct sync_p
     struct sync_output list = {.kind = SYNC_LIST,
                                .peer = round->peer,
                                .partition = pull->partition,
-                               .after = sync_key_slice(&pull->after)};
+                               .after = sync_key_slice(&pull->after),
+                               .until = slice_of(pull->end, pull->end_size)};
 
     buffer_clear(&pull->page, SYNC_PAGE_KEEP);
     if (sync->sums[pull->partition].count == 0 || pull->is_rest_empty) {
@@ -233,6 +254,21 @@ static struct message pull_get(struct sync *sync, const struct sync_round *round
                                             .question = pull->question,
                                             .after = range.after,
                                             .until = range.until}};
+}
+
+static void pull_send_digest(struct sync *sync, struct sync_round *round, struct sync_pull *pull)
+{
+    struct sync_sum ours = sync_sum_get(sync, pull->partition);
+    struct writer out = writer_local(SYNC_DIGEST_SIZE);
+    struct message get;
+
+    pull->until.size = 0;
+    get = pull_get(sync, round, pull);
+    write_bytes(&out, ours.sum.bytes, sizeof(ours.sum));
+    write_bytes(&out, ours.weighted.bytes, sizeof(ours.weighted));
+    get.ae_leaf_get.digest = writer_done(&out);
+    pull->state = PULL_LOCATED;
+    sync_send(sync, round->peer, &get);
 }
 
 static void pull_send_sums(struct sync *sync, struct sync_round *round, struct sync_pull *pull)
@@ -297,6 +333,9 @@ static bool pull_go_on(struct sync *sync, struct sync_round *round, struct sync_
 bool sync_pull_step(struct sync *sync, struct sync_round *round, struct sync_pull *pull)
 {
     switch (pull->state) {
+    case PULL_LOCATE:
+        pull_send_digest(sync, round, pull);
+        return true;
     case PULL_LIST:
         pull_list(sync, round, pull);
         return true;
@@ -308,6 +347,7 @@ bool sync_pull_step(struct sync *sync, struct sync_round *round, struct sync_pul
     case PULL_WANT:
         return pull_go_on(sync, round, pull);
     case PULL_FREE:
+    case PULL_LOCATED:
     case PULL_OWN:
     case PULL_MASK:
     case PULL_PAGE:

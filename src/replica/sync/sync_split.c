@@ -15,12 +15,6 @@ uint32_t sync_split_count(uint32_t rows)
     return count;
 }
 
-uint64_t sync_split_prefix(struct slice key)
-{
-    return key.size >= sizeof(uint64_t) ? bytes_load_u64(key.data) >> (64 - 8 * HASH_PREFIX_SIZE)
-                                        : 0;
-}
-
 void sync_split_add(uint64_t *sums, uint32_t count, uint64_t prefix, uint64_t fingerprint)
 {
     sums[prefix & (count - 1)] += fingerprint;

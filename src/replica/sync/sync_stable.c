@@ -65,7 +65,14 @@ uint32_t sync_number(const struct sync *sync, uint32_t partition)
 void sync_outdate(struct sync *sync, uint32_t partition, uint32_t number)
 {
     ensure(partition < sync->config.partitions);
+    sync->outdated -= sync_is_outdated(sync, partition);
     sync->stables[partition].newer = number;
+    sync->outdated += sync_is_outdated(sync, partition);
+}
+
+bool sync_has_outdated(const struct sync *sync)
+{
+    return sync->outdated > 0;
 }
 
 bool sync_is_outdated(const struct sync *sync, uint32_t partition)
@@ -78,7 +85,9 @@ void sync_ballot_set(struct sync *sync, uint32_t partition, const struct sync_ba
     ensure(partition < sync->config.partitions && ballot->count <= REPLICAS_MAX);
     sync_stable_fingerprint_take(sync, partition, &sync->sums[partition]);
     sync->stables[partition].ballot = *ballot;
+    sync->outdated -= sync_is_outdated(sync, partition);
     sync->numbers[partition] = ballot->number;
+    sync->outdated += sync_is_outdated(sync, partition);
     sync->has_begun |= ballot->begun > 0;
     sync_stable_fingerprint_add(sync, partition);
     sync->version++;

@@ -28,8 +28,10 @@ bool sync_fingerprint_is_none(const struct hash16 *fingerprint)
     return memcmp(fingerprint, &none, sizeof(none)) == 0;
 }
 
-void sync_sum_change(struct sync_sum *sum, const struct hash16 *before, const struct hash16 *after)
+void sync_sum_change(struct sync_sum *sum, uint64_t position, const struct hash16 *before,
+                     const struct hash16 *after)
 {
+    sync_weighted_change(&sum->weighted, position, before, after);
     if (!sync_fingerprint_is_none(before)) {
         sum_take(&sum->sum, before);
         sum->count--;

@@ -94,7 +94,8 @@ static bool reading_row(struct reading *reading, const struct store_row *row)
     if (!is_ours && !extractor->source)
         return true; /* only a mapper needs the sync digest */
     if (store_record_open(STORE_OBJ, row->key, row->value, &object) != STATUS_OK ||
-        crdt_object_decode(object, &extractor->object) != STATUS_OK) {
+        (row->full_size ? crdt_object_decode_head
+                        : crdt_object_decode)(object, &extractor->object) != STATUS_OK) {
         extractor->status = is_ours ? STATUS_CORRUPT : extractor->status;
         return true;
     }
@@ -124,6 +125,7 @@ static enum status reading_scan(struct reading *reading, struct store_range rang
     range.rows_max = SCAN_ROWS_MAX;
     range.bytes_max = SCAN_BYTES_MAX;
     range.is_passing = true;
+    store_range_limit_bodies(&range, reading->map->space.ns);
     reading->cost += COST_SEEK;
     while ((status = reading->store->scan(reading->store->context, &range, reading_visit,
                                           reading)) == STATUS_OK &&

@@ -29,7 +29,8 @@ struct index_scan {
 static enum status index_look(const struct store *store, const struct store_row *row)
 {
     struct store_pin pin = {.handle = NULL};
-    enum status status = store->get(store->context, row->family, row->key, &pin);
+    enum status status = (store->get_brief ? store->get_brief : store->get)(
+        store->context, row->family, row->key, &pin);
 
     if (status == STATUS_OK)
         store->release(store->context, &pin);
@@ -125,7 +126,8 @@ static bool index_join(void *context, const struct store_row *row)
     prefix =
         prefix_of_key(&scan->range->cut, scan->range->hash_seed, row->key.data[ns.size], ns, name);
     object.key = store_key_obj(prefix, ns, name, room);
-    scan->status = store->get(store->context, STORE_OBJ, object.key, &pin);
+    scan->status = (scan->range->is_brief && store->get_brief ? store->get_brief : store->get)(
+        store->context, STORE_OBJ, object.key, &pin);
     if (scan->status == STATUS_MISSING)
         scan->status = index_is_lost(store, &object, row);
     if (scan->status != STATUS_OK) {
@@ -134,6 +136,7 @@ static bool index_join(void *context, const struct store_row *row)
         return goes_on;
     }
     object.value = pin.value;
+    object.full_size = pin.full_size;
     goes_on = index_give(scan, &object) && scan->passed < INDEX_PASSED_MAX;
     if (pin.handle)
         store->release(store->context, &pin);
@@ -163,6 +166,36 @@ static bool index_pair(void *context, const struct store_row *row)
     return status == STATUS_MISSING;
 }
 
+static bool index_give_counted(void *context, const struct store_row *row)
+{
+    struct index_scan *scan = context;
+
+    return index_give(scan, row) && scan->rows < scan->range->rows_max;
+}
+
+/* Scans the part of the range that each prefix covers. */
+static enum status index_scan_prefixes(struct index_scan *scan)
+{
+    const struct store_range *range = scan->range;
+    struct reader in = reader_over(range->prefixes);
+    enum status status = STATUS_END;
+
+    while (status == STATUS_END && reader_left(&in) > 0) {
+        struct store_range part = *range;
+        uint8_t end[STORE_PREFIX_END_SIZE];
+
+        part.from = read_slice(&in, HASH_PREFIX_SIZE);
+        part.until = store_key_prefix_end(part.from, end);
+        if (slice_compare(range->from, part.from) > 0)
+            part.from = range->from;
+        if (range->until.size > 0 && slice_compare(range->until, part.until) < 0)
+            part.until = range->until;
+        if (slice_compare(part.from, part.until) < 0)
+            status = scan->store->scan(scan->store->context, &part, index_give_counted, scan);
+    }
+    return status;
+}
+
 enum status store_index_scan(const struct store *store, const struct store_range *range,
                              store_visit *visit, void *visit_context)
 {
@@ -171,6 +204,8 @@ enum status store_index_scan(const struct store *store, const struct store_range
     struct store_range all = *range;
     enum status status;
 
+    if (range->prefixes.size > 0)
+        return index_scan_prefixes(&scan);
     if (!range->is_joined && !range->is_paired)
         return store->scan(store->context, range, visit, visit_context);
     if (range->is_joined) /* what is given counts, not what is passed */

@@ -143,6 +143,14 @@ uint64_t store_key_hash(struct slice row_key)
     return store_key_stir(hash, row_key.data + row_key.size - sizeof part) >> 32;
 }
 
+struct slice store_key_prefix_end(struct slice row_key, uint8_t into[STORE_PREFIX_END_SIZE])
+{
+    ensure(row_key.size >= PREFIX_SIZE);
+    memcpy(into, row_key.data, PREFIX_SIZE);
+    memset(into + PREFIX_SIZE, UINT8_MAX, NS_SIZE_MAX + 1); /* longer than any namespace */
+    return slice_of(into, STORE_PREFIX_END_SIZE);
+}
+
 bool store_key_partition(unsigned bits, uint32_t partition, uint8_t bounds[16])
 {
     const struct prefix_cut cut = {.bits = bits};

@@ -307,6 +307,18 @@ static uint64_t store_memory_limit(const struct store_memory *memory, enum store
     return memory->bytes_max > UINT64_MAX - extra ? UINT64_MAX : memory->bytes_max + extra;
 }
 
+/* Deletes the rows of the journal before the key of a row that has been deleted. */
+static void store_memory_trim(struct store_memory *memory, struct slice until)
+{
+    struct store_memory_row *first;
+
+    while ((first = memory->heads[STORE_JOURNAL][0]) &&
+           slice_compare(store_memory_key(first), until) < 0) {
+        store_memory_unlink(memory, STORE_JOURNAL, first);
+        store_memory_row_free(first);
+    }
+}
+
 static enum status store_memory_apply(void *context, const struct store_row *rows, uint32_t count)
 {
     struct store_memory *memory = context;
@@ -332,6 +344,9 @@ static enum status store_memory_apply(void *context, const struct store_row *row
         store_memory_settle(undo, done);
     else if (undo)
         store_memory_rollback(memory, undo, done);
+    for (uint32_t i = 0; is_ok && i < count; i++)
+        if (rows[i].family == STORE_JOURNAL && rows[i].is_delete)
+            store_memory_trim(memory, rows[i].key);
     if (undo != few)
         free(undo);
     return is_ok ? STATUS_OK : STATUS_NO_SPACE;
@@ -405,13 +420,6 @@ static enum status store_memory_scan(void *context, const struct store_range *ra
     }
 }
 
-static enum status store_memory_checkpoint(void *context, const char *directory)
-{
-    (void)context;
-    (void)directory;
-    return STATUS_UNSUPPORTED;
-}
-
 struct store_memory *store_memory_new(uint64_t bytes_max)
 {
     struct store_memory *memory = calloc(1, sizeof *memory);
@@ -455,7 +463,6 @@ struct store store_memory_ports(struct store_memory *memory)
         .release = store_memory_release,
         .apply = store_memory_apply,
         .scan = store_memory_scan,
-        .checkpoint = store_memory_checkpoint,
         .is_immediate = true,
         .context = memory,
     };

@@ -211,7 +211,8 @@ struct net {
     unsigned told_count;
     uint8_t packed[65536]; /* rows of the latest scan */
     size_t packed_size;
-    uint64_t rows_wanted;                              /* of ranges that were read */
+    uint64_t rows_read;   /* by those reads, and by those of single rows */
+    uint64_t rows_wanted; /* of ranges that were read */
     uint64_t traces[TRACE_COUNT], traced[TRACE_COUNT]; /* how often; the latest {a} */
 };
 
@@ -229,6 +230,8 @@ void net_opened(struct net *net, unsigned index);
 /* Makes the peer's node, closed as yet. */
 void net_make(struct net *net, unsigned index);
 void net_boot(struct net *net, unsigned index);
+/* Makes the next start count all rows, as if another version had opened the store in between. */
+#define net_void_checkpoint(net, index) ((net)->peers[index].boots++)
 /* The process dies; its connections break, and what was not committed is lost. */
 void net_kill(struct net *net, unsigned index);
 /* Restarts a peer as if a corrupt block had held this row of `sys`. */

@@ -98,19 +98,21 @@ static void net_write(struct net *net, struct net_peer *peer, const struct effec
 static void net_read(struct net *net, struct net_peer *peer, const struct effect *effect)
 {
     const struct store_range *range = &effect->read.range;
-    uint8_t room[2 * (STORE_KEY_SIZE_MAX + 64)];
+    uint8_t room[8 * (STORE_KEY_SIZE_MAX + 64)];
     struct writer out = writer_over(room, sizeof(room));
     struct net_item *item;
 
     net->rows_wanted += range->rows_max;
     write_slice(&out, range->from);
     write_slice(&out, range->until);
+    write_slice(&out, range->prefixes);
     item = net_push(net, NET_LOADED, peer->index, writer_done(&out));
     item->ticket = effect->read.read;
     item->range = *range;
     item->is_point = effect->read.is_point;
     item->range.from = slice_of(item->bytes, range->from.size);
     item->range.until = slice_of(item->bytes + range->from.size, range->until.size);
+    item->range.prefixes.data = item->range.until.data + range->until.size;
 }
 
 static void net_connect(struct net *net, struct net_peer *from, const struct effect *effect)
@@ -565,6 +567,7 @@ static void net_loaded(struct net *net, struct net_peer *peer, const struct net_
         loaded.loaded.status = store_index_scan(&memory, &item->range, net_visit, page);
     }
     loaded.loaded.count = page->count;
+    net->rows_read += page->count;
     net_step(net, peer, &loaded);
     if (pin.handle)
         memory.release(memory.context, &pin);

@@ -20,7 +20,7 @@ static struct store_row delete_row(enum store_family family, const char *key)
 static void expect(const struct store *store, enum store_family family, const char *key,
                    const char *value)
 {
-    struct store_pin pin = {SLICE_NONE, NULL};
+    struct store_pin pin = {.handle = NULL};
     enum status status = store->get(store->context, family, slice_text(key), &pin);
 
     assert_int_equal(status, !value ? STATUS_MISSING : STATUS_OK);
@@ -52,7 +52,6 @@ TEST(test_put_get_delete)
     }
     assert_int_equal(store_memory_rows(memory), 3);
     assert_int_equal(store_memory_bytes(memory), 3);
-    assert_int_equal(store.checkpoint(store.context, "/nowhere"), STATUS_UNSUPPORTED);
     store_memory_delete(memory);
 }
 

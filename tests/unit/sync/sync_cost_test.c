@@ -48,7 +48,8 @@ static void cost_set(struct cost_peer *peer, uint32_t row, uint8_t state)
     if (state)
         after = cost_fingerprint(row, state);
     peer->states[row] = state;
-    sync_change(peer->sync, (uint32_t)(cost.prefixes[row] >> 50), &before, &after);
+    sync_change(peer->sync, (uint32_t)(cost.prefixes[row] >> 50), cost.prefixes[row] >> 24, &before,
+                &after);
 }
 
 /* The first row whose prefix is not below `prefix`. */

@@ -286,7 +286,7 @@ static inline void mesh_put(struct mesh_peer *peer, struct slice key, uint64_t b
     }
     row->bits |= bits;
     after = mesh_fingerprint(row);
-    sync_change(peer->sync, mesh_partition(key), &before, &after);
+    sync_change(peer->sync, mesh_partition(key), sync_position(key), &before, &after);
 }
 
 /* A row key in `partition` numbered `number`. */

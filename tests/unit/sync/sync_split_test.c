@@ -23,10 +23,10 @@ TEST(test_rows_fall_by_their_key)
 {
     uint8_t room[STORE_KEY_SIZE_MAX], mask[SYNC_MASK_SIZE_MAX] = {0};
     struct slice key = store_key_obj(0x01234567138ABCDE, slice_text("n"), slice_text("k"), room);
-    uint64_t prefix = sync_split_prefix(key);
+    uint64_t prefix = sync_position(key);
 
     assert_int_equal(prefix, 0x0123456713);
-    assert_int_equal(sync_split_prefix(slice_of(room, 7)), 0); /* no row key: no matter */
+    assert_int_equal(sync_position(slice_of(room, 7)), 0); /* no row key: no matter */
     assert_false(sync_split_has(mask, 16, prefix));
     assert_true(sync_split_has(mask, 0, prefix));
     sync_bit_set(mask, 3);

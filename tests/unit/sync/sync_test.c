@@ -22,15 +22,15 @@ TEST(test_changes_show_in_the_fingerprint)
     uint32_t count;
 
     mesh_open(&mesh, 1);
-    sync_change(mesh.peers[0].sync, 3, &none, &fingerprint);
+    sync_change(mesh.peers[0].sync, 3, 0, &none, &fingerprint);
     fingerprint = sync_fingerprint(mesh.peers[0].sync, 3, &count);
     assert_int_equal(count, 1);
     assert_int_equal(fingerprint.bytes[0], 1);
-    sync_change(mesh.peers[0].sync, 3, &fingerprint, &other);
+    sync_change(mesh.peers[0].sync, 3, 0, &fingerprint, &other);
     fingerprint = sync_fingerprint(mesh.peers[0].sync, 3, &count);
     assert_int_equal(count, 1);
     assert_int_equal(fingerprint.bytes[0], 2);
-    sync_change(mesh.peers[0].sync, 3, &other, &none);
+    sync_change(mesh.peers[0].sync, 3, 0, &other, &none);
     fingerprint = sync_fingerprint(mesh.peers[0].sync, 3, &count);
     assert_int_equal(count, 0);
     assert_true(sync_fingerprint_is_none(&fingerprint));
@@ -50,11 +50,11 @@ TEST(test_no_digest_changes_without_the_version)
     sync = mesh.peers[0].sync;
     for (unsigned i = 0; i < 6; i++) {
         if (i == 1)
-            sync_change(sync, 3, &none, &fingerprint);
+            sync_change(sync, 3, 0, &none, &fingerprint);
         if (i == 2)
             sync_ballot_set(sync, 4, &ballot);
         if (i == 3)
-            sync_sum_put(sync, 5, &fingerprint, 1);
+            sync_sum_put(sync, 5, &(struct sync_sum){.sum = fingerprint, .count = 1});
         if (i == 4)
             sync_use(sync, 4);
         if (i == 5)

@@ -20,7 +20,7 @@ static void tree_put(struct sync *sync, uint32_t partition, uint64_t number)
     static const struct hash16 none;
     struct hash16 fingerprint = hash_sip128(mesh_seed, &number, sizeof(number));
 
-    sync_change(sync, partition, &none, &fingerprint);
+    sync_change(sync, partition, 0, &none, &fingerprint);
 }
 
 TEST(test_shapes)

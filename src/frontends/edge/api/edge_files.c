@@ -119,6 +119,10 @@ static void put_end(struct edge_transfer *transfer)
     uint8_t md5[FILE_MD5_SIZE];
 
     write->base.flow.elapsed = transfer->flow.elapsed;
+    if (file_write_digest(write)) { /* this is called again afterwards */
+        edge_file_follow(transfer, write);
+        return;
+    }
     file_write_md5(write, md5);
     if (request->has_md5 && memcmp(md5, request->md5, sizeof md5) != 0)
         file_write_cancel(write);

@@ -1,10 +1,10 @@
 /* edge_kv.c: key/value requests become ops. */
 #include "files.h"
 #include "hash.h"
-#include <md5.h>
 #include <sodium.h>
 #include <strings.h>
 #include "edge_api_impl.h"
+#include "digest.h"
 
 /* consistency and timeout, common to all of them, and whether a write may be sloppy. */
 bool edge_kv_common(struct edge_call *call)
@@ -141,10 +141,10 @@ static bool edge_kv_has_md5(struct slice body, struct slice text)
     char encoded[sodium_base64_ENCODED_LEN(MD5_DIGEST_LENGTH, sodium_base64_VARIANT_ORIGINAL)];
     MD5_CTX md5;
 
-    MD5Init(&md5);
+    (void)MD5_Init(&md5);
     if (body.size > 0)
-        MD5Update(&md5, body.data, body.size);
-    MD5Final(digest, &md5);
+        (void)MD5_Update(&md5, body.data, body.size);
+    (void)MD5_Final(digest, &md5);
     (void)sodium_bin2base64(encoded, sizeof encoded, digest, sizeof digest,
                             sodium_base64_VARIANT_ORIGINAL);
     return slice_equal(text, slice_text(encoded));

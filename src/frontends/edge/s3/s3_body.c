@@ -6,7 +6,6 @@
  *   [x-amz-checksum-NAME:BASE64 CRLF [x-amz-trailer-signature:HEX CRLF]] CRLF
  *
  * Content is passed on before it has been verified, but nothing is committed until then. */
-#include <md5.h>
 #include <stdio.h>
 
 #include "s3_impl.h"
@@ -43,7 +42,7 @@ static bool body_init_checksum(struct s3_request *request)
                            "the checksum does not match x-amz-checksum-algorithm");
         algorithm = named;
     }
-    s3_checksum_begin(&body->checksum, algorithm, request->edge->states[LISTENER_S3]);
+    s3_checksum_begin(&body->hashes.checksum, algorithm, request->edge->states[LISTENER_S3]);
     return true;
 }
 
@@ -57,8 +56,8 @@ bool s3_body_init(struct s3_request *request)
                                       "STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER",
                                       kind);
     body->is_chunked = body->is_signed || s3_is(kind, "STREAMING-UNSIGNED-PAYLOAD-TRAILER");
-    body->is_hashed = !body->is_chunked && kind.size > 0 && !s3_is(kind, "UNSIGNED-PAYLOAD");
-    if (body->is_hashed && kind.size != 2 * S3_SHA256_SIZE)
+    body->hashes.is_hashed = !body->is_chunked && kind.size > 0 && !s3_is(kind, "UNSIGNED-PAYLOAD");
+    if (body->hashes.is_hashed && kind.size != 2 * S3_SHA256_SIZE)
         return s3_fail(request, S3_InvalidArgument, "x-amz-content-sha256 has an unknown value");
     body->has_expected =
         text_decimal(s3_get(&request->headers,
@@ -69,7 +68,8 @@ bool s3_body_init(struct s3_request *request)
     body->has_md5 = md5 != NULL;
     if (md5 && s3_base64(*md5, body->md5, sizeof body->md5) != sizeof body->md5)
         return s3_fail(request, S3_InvalidDigest, "Content-MD5 must be 16 bytes in base64");
-    crypto_hash_sha256_init(&body->sha256);
+    (void)SHA256_Init(&body->sha256);
+    (void)SHA256_Init(&body->hashes.sha256);
     return body_init_checksum(request);
 }
 
@@ -87,8 +87,8 @@ static bool body_check_signature(struct s3_request *request, const char *kind, s
 
     if (!request->body.is_signed)
         return true;
-    crypto_hash_sha256_final(&request->body.sha256, hash);
-    crypto_hash_sha256_init(&request->body.sha256);
+    (void)SHA256_Final(hash, &request->body.sha256);
+    (void)SHA256_Init(&request->body.sha256);
     return s3_signature_check(&request->signature, kind, hash, claimed) ||
            s3_fail(request, S3_SignatureDoesNotMatch, "the signature of a chunk is wrong");
 }
@@ -122,12 +122,12 @@ static bool body_trailer_line(struct s3_request *request, struct slice line)
         return body_check_signature(request, "-TRAILER", s3_trim(value));
     }
     if (body->claimed[0] || body->has_trailer_signature || !body->has_claim ||
-        s3_checksum_named(name) != body->checksum.algorithm)
+        s3_checksum_named(name) != body->hashes.checksum.algorithm)
         return body_malformed(request);
     edge_text_copy(body->claimed, sizeof body->claimed, s3_trim(value));
-    (void)snprintf(text, sizeof text, "%s:%s\n", s3_checksum_header(body->checksum.algorithm),
-                   body->claimed);
-    crypto_hash_sha256_update(&body->sha256, (const uint8_t *)text, strlen(text));
+    (void)snprintf(text, sizeof text, "%s:%s\n",
+                   s3_checksum_header(body->hashes.checksum.algorithm), body->claimed);
+    (void)SHA256_Update(&body->sha256, text, strlen(text));
     return true;
 }
 
@@ -163,6 +163,20 @@ static size_t body_take_line(struct s3_request *request, struct slice bytes)
 
 /* --- the transfer's callbacks */
 
+static void body_hash(void *state, struct slice bytes)
+{
+    struct s3_hashes *hashes = state;
+
+    if (hashes->is_hashed)
+        (void)SHA256_Update(&hashes->sha256, bytes.data, bytes.size);
+    s3_checksum_add(&hashes->checksum, bytes);
+}
+
+struct file_digest s3_body_digest(struct s3_body *body)
+{
+    return (struct file_digest){body_hash, &body->hashes, sizeof body->hashes};
+}
+
 static size_t body_take_content(struct s3_request *request, struct slice bytes)
 {
     struct s3_body *body = &request->body;
@@ -170,9 +184,10 @@ static size_t body_take_content(struct s3_request *request, struct slice bytes)
     if (body->is_chunked && bytes.size > body->left)
         bytes.size = (size_t)body->left;
     bytes.size = body->sink(request, bytes);
-    if (body->is_signed || body->is_hashed)
-        crypto_hash_sha256_update(&body->sha256, bytes.data, bytes.size);
-    s3_checksum_add(&body->checksum, bytes);
+    if (body->is_signed)
+        (void)SHA256_Update(&body->sha256, bytes.data, bytes.size);
+    if (!request->write.digest.update)
+        body_hash(&body->hashes, bytes);
     body->size += bytes.size;
     if (body->is_chunked && (body->left -= bytes.size) == 0)
         body->state = CHUNK_END;
@@ -206,29 +221,34 @@ static bool body_verify(struct s3_request *request)
                              (body->is_signed && s3_find(&request->headers, "x-amz-trailer") &&
                               !body->has_trailer_signature)))
         return body_malformed(request);
-    if (body->is_hashed) {
-        crypto_hash_sha256_final(&body->sha256, hash);
+    if (body->hashes.is_hashed) {
+        (void)SHA256_Final(hash, &body->hashes.sha256);
         field_put_hex(hash, sizeof hash, hex);
         if (!slice_equal(slice_of(hex, sizeof hex),
                          s3_get(&request->headers, "x-amz-content-sha256")))
             return s3_fail(request, S3_XAmzContentSHA256Mismatch,
                            "the body does not match x-amz-content-sha256");
     }
-    s3_checksum_end(&body->checksum, 0, body->sum_header);
+    s3_checksum_end(&body->hashes.checksum, 0, body->sum_header);
     if (!body->has_claim)
         return true;
-    (void)snprintf(claim, sizeof claim, "%s: %s\r\n", s3_checksum_header(body->checksum.algorithm),
-                   body->claimed);
+    (void)snprintf(claim, sizeof claim, "%s: %s\r\n",
+                   s3_checksum_header(body->hashes.checksum.algorithm), body->claimed);
     return strcmp(claim, body->sum_header) == 0 ||
            s3_fail(request, S3_BadDigest, "the body does not match its checksum");
 }
 
-/* A form may have to store a chunk before it can end, and is then called again. */
+/* The end may have to wait for the hashes, or a form for a chunk. This is then called again. */
 static void body_end(struct edge_transfer *transfer)
 {
     struct s3_request *request = (struct s3_request *)transfer;
-    bool is_intact = request->body.is_verified || body_verify(request);
+    bool is_intact;
 
+    if (request->write.digest.update && file_write_digest(&request->write)) {
+        edge_file_follow(transfer, &request->write);
+        return;
+    }
+    is_intact = request->body.is_verified || body_verify(request);
     request->body.is_verified = true;
     transfer->wants_body = false;
     s3_settle(request, is_intact && request->body.end(request));
@@ -265,10 +285,10 @@ static bool document_end(struct s3_request *request)
     uint8_t md5[FILE_MD5_SIZE];
     MD5_CTX state;
 
-    MD5Init(&state);
+    (void)MD5_Init(&state);
     if (request->body.has_md5 && request->document.size > 0)
-        MD5Update(&state, request->document.data, request->document.size);
-    MD5Final(md5, &state);
+        (void)MD5_Update(&state, request->document.data, request->document.size);
+    (void)MD5_Final(md5, &state);
     return s3_body_has_md5(request, md5) && request->then(request);
 }
 

@@ -14,7 +14,7 @@ static const struct {
     [SUM_CRC32C] = {"CRC32C", "x-amz-checksum-crc32c", 4, 0x82f63b78},
     [SUM_CRC64NVME] = {"CRC64NVME", "x-amz-checksum-crc64nvme", 8, 0x9a6c9329ac4bc9b5},
     [SUM_CRC32] = {"CRC32", "x-amz-checksum-crc32", 4, 0xedb88320},
-    [SUM_SHA1] = {"SHA1", "x-amz-checksum-sha1", SHA1_DIGEST_LENGTH, 0},
+    [SUM_SHA1] = {"SHA1", "x-amz-checksum-sha1", SHA_DIGEST_LENGTH, 0},
     [SUM_SHA256] = {"SHA256", "x-amz-checksum-sha256", S3_SHA256_SIZE, 0},
 };
 
@@ -91,8 +91,10 @@ void s3_checksum_begin(struct s3_checksum *checksum, enum s3_algorithm algorithm
                        struct s3_peer *peer)
 {
     *checksum = (struct s3_checksum){.algorithm = algorithm};
-    SHA1Init(&checksum->sha1);
-    crypto_hash_sha256_init(&checksum->sha256);
+    if (algorithm == SUM_SHA1)
+        (void)SHA1_Init(&checksum->sha1);
+    if (algorithm == SUM_SHA256)
+        (void)SHA256_Init(&checksum->sha256);
     if (algorithm != SUM_CRC32C && algorithm != SUM_CRC64NVME)
         return;
     checksum->tables = peer->crc_tables[algorithm - SUM_CRC32C];
@@ -111,9 +113,9 @@ void s3_checksum_add(struct s3_checksum *checksum, struct slice bytes)
     else if (checksum->algorithm == SUM_CRC32)
         checksum->crc = crc32_z(checksum->crc, bytes.data, bytes.size);
     else if (checksum->algorithm == SUM_SHA1)
-        SHA1Update(&checksum->sha1, bytes.data, bytes.size);
+        (void)SHA1_Update(&checksum->sha1, bytes.data, bytes.size);
     else if (checksum->algorithm == SUM_SHA256)
-        crypto_hash_sha256_update(&checksum->sha256, bytes.data, bytes.size);
+        (void)SHA256_Update(&checksum->sha256, bytes.data, bytes.size);
 }
 
 /* Multiplies two polynomials modulo the algorithm's. The highest bit of a CRC stands for x^0. */
@@ -155,9 +157,9 @@ void s3_checksum_end(struct s3_checksum *checksum, uint32_t parts, char line[S3_
     if (checksum->algorithm == SUM_NONE)
         return;
     if (checksum->algorithm == SUM_SHA1)
-        SHA1Final(digest, &checksum->sha1);
+        (void)SHA1_Final(digest, &checksum->sha1);
     else if (checksum->algorithm == SUM_SHA256)
-        crypto_hash_sha256_final(&checksum->sha256, digest);
+        (void)SHA256_Final(digest, &checksum->sha256);
     else
         bytes_store_u64(digest, checksum->crc << (64 - 8 * size));
     sodium_bin2base64(text, sizeof text, digest, size, sodium_base64_VARIANT_ORIGINAL);

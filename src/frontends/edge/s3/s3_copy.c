@@ -67,7 +67,7 @@ static void copy_select(struct file_read *read)
     if (request->write.part == 0)
         s3_attributes_mix(&mixed, s3_slice(&request->attributes), read->attributes,
                           copy_replaced(request) | 1u << FILE_CHECKSUM);
-    s3_checksum_begin(&request->body.checksum, copy_algorithm(request),
+    s3_checksum_begin(&request->body.hashes.checksum, copy_algorithm(request),
                       request->edge->states[LISTENER_S3]);
     buffer_close(&request->attributes);
     request->attributes = mixed;
@@ -117,7 +117,7 @@ static bool copy_pump(struct s3_request *request)
     buffer_consume(&request->document, file_write_feed(write, s3_slice(&request->document)));
     flow->step = write->wants_content && request->is_reading ? copy_read_step : copy_write_step;
     if (write->wants_content && !request->is_reading) {
-        s3_checksum_end(&request->body.checksum, 0, request->body.sum_header);
+        s3_checksum_end(&request->body.hashes.checksum, 0, request->body.sum_header);
         return s3_write_end(request);
     }
     return edge_transfer_adopt(&request->transfer, write->wants_content
@@ -147,7 +147,7 @@ static bool copy_read_step(struct flow *flow, const struct result *result)
         return true;
     }
     s3_add(&request->document, read->output);
-    s3_checksum_add(&request->body.checksum, read->output);
+    s3_checksum_add(&request->body.hashes.checksum, read->output);
     return copy_pump(request);
 }
 

@@ -16,9 +16,9 @@
 #ifndef GOSSAMER_S3_IMPL_H
 #define GOSSAMER_S3_IMPL_H
 
-#include <sha1.h>
 #include <sodium.h>
 
+#include "digest.h"
 #include "http/edge_http.h"
 
 #define S3_XMLNS " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\""
@@ -75,8 +75,17 @@ struct s3_checksum {
     enum s3_algorithm algorithm;
     uint64_t (*tables)[256];
     uint64_t crc;
-    SHA1_CTX sha1;
-    crypto_hash_sha256_state sha256;
+    union {
+        SHA_CTX sha1;
+        SHA256_CTX sha256;
+    };
+};
+
+/* What is computed of all content of a request. */
+struct s3_hashes {
+    struct s3_checksum checksum;
+    bool is_hashed; /* x-amz-content-sha256 has the SHA-256 of the body */
+    SHA256_CTX sha256;
 };
 
 /* The attribute FILE_CHECKSUM of an object or a part. */
@@ -102,16 +111,16 @@ typedef size_t s3_sink(struct s3_request *request, struct slice bytes);
 struct s3_body {
     s3_sink *sink;
     s3_stage *end; /* runs when the body is complete and verified */
-    bool is_chunked, is_signed, is_hashed, has_md5, is_verified;
+    bool is_chunked, is_signed, has_md5, is_verified;
     enum { CHUNK_LINE, CHUNK_DATA, CHUNK_END, CHUNK_TRAILER } state;
     uint64_t left, size, expected; /* bytes of the chunk, decoded, and announced */
     bool has_expected;
-    crypto_hash_sha256_state sha256; /* of the whole body, or of the present signed chunk */
+    SHA256_CTX sha256; /* of the present signed chunk */
     char signature[2 * S3_SHA256_SIZE];
     uint8_t md5[FILE_MD5_SIZE];
-    struct s3_checksum checksum;
-    bool has_claim;   /* the request names a checksum; otherwise one may still be computed */
-    char claimed[48]; /* the checksum in base64, from a header or from the trailer */
+    struct s3_hashes hashes; /* request->write updates them instead, if it has a `digest` */
+    bool has_claim;          /* the request names a checksum; otherwise one may still be computed */
+    char claimed[48];        /* the checksum in base64, from a header or from the trailer */
     char sum_header[S3_CHECKSUM_LINE]; /* the verified checksum as a header line */
     bool has_trailer_signature;
     char line[256];
@@ -349,6 +358,8 @@ bool s3_join_verify(struct s3_request *request);
 /* --- s3_body.c */
 /* s3_body_init reads the headers that describe the body. */
 bool s3_body_init(struct s3_request *request);
+/* Returns the hashes of a body that is the content of request->write, which then updates them. */
+struct file_digest s3_body_digest(struct s3_body *body);
 /* s3_body_stream passes the body to `sink`; s3_body_collect puts it into request->document. */
 bool s3_body_stream(struct s3_request *request, s3_sink *sink, s3_stage *end);
 bool s3_body_collect(struct s3_request *request, s3_stage *end);

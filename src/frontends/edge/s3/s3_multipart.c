@@ -80,7 +80,7 @@ bool s3_create_upload(struct s3_request *request)
 /* A part gets the upload's checksum even if the client sends none. */
 static bool part_write(struct s3_request *request)
 {
-    struct s3_checksum *checksum = &request->body.checksum;
+    struct s3_checksum *checksum = &request->body.hashes.checksum;
     enum s3_algorithm planned = request->join.algorithm;
 
     if (checksum->algorithm == SUM_NONE)

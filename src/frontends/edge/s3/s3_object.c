@@ -39,6 +39,7 @@ bool s3_write_body(struct s3_request *request)
         !s3_find(&request->headers, "transfer-encoding"))
         return s3_fail(request, S3_MissingContentLength, "the header Content-Length is missing");
     request->write.expected_size = request->body.expected;
+    request->write.digest = s3_body_digest(&request->body);
     s3_write_begin(request, s3_write_done);
     return s3_body_stream(request, s3_write_feed, s3_write_end);
 }

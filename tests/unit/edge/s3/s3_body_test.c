@@ -81,6 +81,15 @@ static bool upload(struct prng *rng, char response[1024])
                                                        .spaces = {.items = &space, .count = 1}});
                 continue;
             }
+            if (client.op.kind == OP_DIGEST) {
+                _Alignas(16) uint8_t state[1024];
+                struct slice old = client.op.digest.state;
+
+                client.op.digest.update(memcpy(state, old.data, old.size), client.op.digest.bytes);
+                client_reply(&client, &(struct result){.kind = OP_DIGEST,
+                                                       .digest = slice_of(state, old.size)});
+                continue;
+            }
             if (client.op.kind == OP_PUT)
                 assert_true(slice_equal(client.op.kv.body, slice_of(content, sizeof content)));
             is_written |= client.op.kind == OP_PUT;

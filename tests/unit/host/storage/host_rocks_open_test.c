@@ -297,7 +297,7 @@ TEST(test_a_changed_replication_factor_changes_the_format_for_good)
 TEST(test_another_format_is_refused)
 {
     static const char seals[][SEAL_SIZE] = {{0, 0, 0, 0, 0, 0, 0, 7},
-                                            {0, 0, 0, 0, 0, 0, 0, 7, STORE_FORMAT_TOGETHER + 1}};
+                                            {0, 0, 0, 0, 0, 0, 0, 7, STORE_FORMAT_VOLUMES + 1}};
 
     for (size_t i = 0; i < 2; i++) {
         char directory[SCRATCH_SIZE], detail[HOST_DETAIL_SIZE], *error = NULL;

@@ -162,6 +162,32 @@ TEST(test_what_can_be_read_is_kept)
     expect_readable_rows_to_be_kept(1); /* a namespace with replicas=1 */
 }
 
+TEST(test_a_damaged_file_below_level_0_is_removed_without_a_copy_of_the_store)
+{
+    char directory[SCRATCH_SIZE], detail[HOST_DETAIL_SIZE], aside[HOST_PATH_SIZE];
+    struct host_rocks *rocks;
+    bool is_recovering;
+    struct store store;
+    unsigned rows;
+
+    scratch_make(directory);
+    make(directory, 0);
+    rocks = open_in(directory, &is_recovering);
+    rocksdb_compact_range_cf(rocks->db, rocks->families[STORE_OBJ], NULL, 0, NULL, 0);
+    host_rocks_close(rocks);
+    rot(directory);
+    rocks = open_in(directory, &is_recovering);
+    store = host_rocks_ports_blocking(rocks);
+    assert_int_equal(count(&store, STORE_OBJ, &rows), STATUS_CORRUPT);
+    assert_int_equal(host_rocks_reopen(rocks, &is_recovering, detail), STATUS_OK);
+    assert_true(is_recovering && host_rocks_has_lost_commits(rocks));
+    assert_int_not_equal(access(host_file_path(aside, directory, "db.corrupt-1"), F_OK), 0);
+    assert_int_equal(count(&store, STORE_OBJ, &rows), STATUS_END);
+    assert_in_range(rows, ROWS * 9 / 10, ROWS - 1);
+    host_rocks_close(rocks);
+    scratch_remove(directory);
+}
+
 static void put_sys(const struct store *store, const char *name, size_t size)
 {
     struct store_row row = {.family = STORE_SYS, .key = slice_text(name)};

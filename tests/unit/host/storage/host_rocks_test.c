@@ -99,31 +99,6 @@ TEST(test_cold_blob)
     free(value);
 }
 
-TEST(test_checkpoint_opens)
-{
-    char directory[SCRATCH_SIZE], copy[SCRATCH_SIZE], path[HOST_PATH_SIZE];
-    struct host_rocks *rocks;
-    struct store store;
-    bool is_recovering;
-
-    scratch_make(directory);
-    scratch_make(copy);
-    assert_int_equal(open_in(directory, &rocks, &is_recovering), STATUS_OK);
-    assert_int_equal(put(rocks, "key", "value"), STATUS_OK);
-    store = host_rocks_ports(rocks);
-    snprintf(path, sizeof path, "%s/db", copy);
-    assert_int_equal(store.checkpoint(store.context, path), STATUS_OK);
-    assert_int_equal(store.checkpoint(store.context, path), STATUS_IO); /* it exists */
-    host_rocks_close(rocks);
-    assert_int_equal(open_in(copy, &rocks, &is_recovering), STATUS_OK);
-    assert_true(is_recovering); /* a copy has no mark: nobody vouches for it */
-    store = host_rocks_ports_blocking(rocks);
-    assert_int_equal(get(&store, "key", "value"), STATUS_OK);
-    host_rocks_close(rocks);
-    scratch_remove(directory);
-    scratch_remove(copy);
-}
-
 /* Below level 0, index partitions are loaded on demand, but never by the loop's get. */
 TEST(test_cold_index)
 {

@@ -70,6 +70,7 @@ TEST(test_an_owner_that_counts_its_rows_raises_its_number)
 
     assert_int_equal(net_put(net, 0, "k0", "v")->status, STATUS_OK);
     net_kill(net, 2);
+    net_void_checkpoint(net, 2);
     net_boot(net, 2);
     node = net->peers[2].node;
     for (unsigned ms = 0; ms < NET_FOREVER && node->phase != NODE_OPEN; ms++)

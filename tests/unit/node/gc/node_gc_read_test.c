@@ -126,7 +126,7 @@ TEST(test_a_value_committed_after_a_gc_round_is_collected_when_it_expires)
     net->peers[0].is_held = true;
     (void)net_ask(net, 0, &put);
     net_run(net, 10);
-    node_gc_due_by(node, partition, 1);
+    node_gc_due_whole(node, partition, 1);
     gc_on(net, 0);
     net_run(net, 500);
     assert_int_equal(node_gc_due(node, partition), 0);

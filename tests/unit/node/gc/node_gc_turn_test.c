@@ -64,20 +64,23 @@ TEST(test_a_partition_is_due_at_its_earliest_row)
     struct node *node = net->peers[0].node;
     struct crdt_object *object = &node->object_a;
     struct crdt_value value = {.kind = CRDT_VALUE};
+    uint8_t bounds[16];
+    struct slice row_key = slice_of(bounds, 8);
 
+    assert_true(store_key_partition(node->founding.partition_bits, 3, bounds));
     crdt_object_clear(object);
     assert_int_equal(crdt_object_write(object, NULL, 1, 1, &value), STATUS_OK);
-    node_gc_note(node, 3, object);
+    node_gc_note(node, row_key, object);
     assert_int_equal(node->state.gc->due[3], 0); /* it lives for ever */
     value.expires = node->wall_ms + 9000;
     assert_int_equal(crdt_object_write(object, NULL, 1, 2, &value), STATUS_OK);
-    node_gc_note(node, 3, object);
+    node_gc_note(node, row_key, object);
     value.expires = node->wall_ms + 5000;
     assert_int_equal(crdt_object_write(object, NULL, 1, 3, &value), STATUS_OK);
-    node_gc_note(node, 3, object);
+    node_gc_note(node, row_key, object);
     value.expires = node->wall_ms + 7000;
     assert_int_equal(crdt_object_write(object, NULL, 1, 4, &value), STATUS_OK);
-    node_gc_note(node, 3, object);
+    node_gc_note(node, row_key, object);
     assert_true(node->state.gc->due[3] == node->wall_ms + 5000);
     assert_false(node_gc_is_due(node, 3));
     node->wall_ms += 5000;

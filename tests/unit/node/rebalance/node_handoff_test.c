@@ -148,6 +148,7 @@ static void empty_disk(struct net *net, unsigned index)
     all.family = STORE_IDX;
     (void)memory.scan(memory.context, &all, empty_row, emptied);
     assert_int_equal(memory.apply(memory.context, emptied->rows, emptied->count), STATUS_OK);
+    net_void_checkpoint(net, index);
     free(emptied);
 }
 

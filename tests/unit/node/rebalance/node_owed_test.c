@@ -66,7 +66,7 @@ TEST(test_who_has_rows_of_ours_left_is_silent)
     while (place_owns(node->place, partition, node->self) ||
            !place_owns(node->place, partition, asker->self))
         partition++;
-    sync_change(node->sync, partition, &none, &row);
+    sync_change(node->sync, partition, 0, &none, &row);
     ask.hand_ask = (struct message_hand_ask){.layout = node_layout(node), .round = 5};
     for (unsigned i = 0; i < 2; i++) {
         node->fx = &net->fx;
@@ -75,7 +75,7 @@ TEST(test_who_has_rows_of_ours_left_is_silent)
         net_run(net, 2000);
         assert_int_equal(node_peer(asker, node->self)->polls[POLL_OWED], i == 0 ? 0 : 5);
         if (i == 0)
-            sync_change(node->sync, partition, &row, &none);
+            sync_change(node->sync, partition, 0, &row, &none);
     }
     net_delete(net);
 }

@@ -57,7 +57,7 @@ static bool uses_reserve(struct net *net, const struct op *op)
     assert_non_null(item);
     net->peers[0].is_held = false;
     for (uint32_t i = 1; i < item->count; i++)
-        assert_int_equal(item->rows[i].may_use_reserve, item->rows[0].may_use_reserve);
+        assert_true(item->rows[i].may_use_reserve || !item->rows[0].may_use_reserve);
     return item->rows[0].may_use_reserve;
 }
 

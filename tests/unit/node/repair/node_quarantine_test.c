@@ -231,3 +231,56 @@ TEST(test_D13_more_corrupt_rows_than_the_quarantine_holds_start_a_recovery)
     check_sums(net);
     net_delete(net);
 }
+
+TEST(test_a_repaired_row_is_counted_once)
+{
+    struct net *net = net_formed(3, 3);
+    uint8_t room[STORE_KEY_SIZE_MAX];
+    struct slice key = object_key(net, "k03", room);
+    struct op all = net_op(OP_GET, "k03", NULL);
+    int64_t keys, expiring;
+
+    fill(net);
+    damage(net, 1, STORE_OBJ, key);
+    node_cache_clear(net->peers[1].node);
+    all.consistency = CONSISTENCY_ALL;
+    (void)net_do(net, 1, &all);
+    net_run(net, 3000);
+    assert_true(is_sound(net, 1, STORE_OBJ, key));
+    assert_true(node_count_keys(net->peers[1].node, &keys, &expiring));
+    assert_int_equal(keys, 20);
+    assert_int_equal(net->peers[1].node->bytes, net->peers[0].node->bytes);
+    net_delete(net);
+}
+
+TEST(test_two_peers_recover_from_more_damage_than_the_quarantine_holds)
+{
+    const unsigned count = NODE_QUARANTINED_MAX + 100;
+    struct net *net = net_formed(3, 3);
+    uint8_t room[STORE_KEY_SIZE_MAX];
+    char name[16];
+
+    net_fill(net, 3, count);
+    net_run(net, 200);
+    for (unsigned peer = 0; peer < 2; peer++) {
+        net_kill(net, peer);
+        for (unsigned i = 0; i < count; i++) {
+            (void)snprintf(name, sizeof(name), "k%u", i);
+            damage(net, peer, STORE_OBJ,
+                   node_row_key(net->peers[2].node, slice_text("n"), slice_text(name), room));
+        }
+        net_void_checkpoint(net, peer);
+        net_boot(net, peer);
+    }
+    for (unsigned ms = 0; ms < 2 * NET_FOREVER && (ms < 2000 || net->peers[0].node->is_recovering ||
+                                                   net->peers[0].node->keys < count);
+         ms += 100) {
+        for (unsigned peer = 0; peer < 2; peer++)
+            if (net->peers[peer].node->is_read_only)
+                net_opened(net, peer);
+        net_run(net, 100);
+    }
+    assert_int_equal(net->peers[0].node->keys, count);
+    assert_int_equal(net_value(net, 0, "k7")->status, STATUS_OK);
+    net_delete(net);
+}

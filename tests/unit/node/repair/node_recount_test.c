@@ -30,12 +30,16 @@ TEST(test_sums_are_right_again_under_writes)
     net_run(net, 100);
     check_sums(net, true);
     for (uint32_t p = 0; p < 8; p++) { /* what a damaged row leaves behind */
-        sync_change(node->sync, p, &none, &junk);
+        sync_change(node->sync, p, 0, &none, &junk);
         node->keys++;
     }
     check_sums(net, false);
+    node->fx = &net->fx;
     for (uint32_t p = 0; p < 8; p++)
         node_recount(node, p);
+    for (uint32_t i = 0; i < net->fx.count; i++)
+        net_effect(net, &net->peers[1], &net->fx.items[i]);
+    effects_reset(&net->fx);
     for (unsigned i = 0; i < 60; i++) { /* old keys and new ones, while it counts */
         (void)snprintf(key, sizeof(key), "k%02u", i);
         assert_int_equal(net_put(net, i % 2, key, "w")->status, STATUS_OK);

@@ -37,7 +37,7 @@ TEST(test_a_difference_is_found_and_mended)
     struct hash16 odd = {{1}}, none = {{0}};
     uint64_t before = rounds_of(net);
 
-    sync_change(node->sync, 7, &none, &odd); /* as if a row were there */
+    sync_change(node->sync, 7, 0, &none, &odd); /* as if a row were there */
     net_run(net, 10000);
     assert_true(rounds_of(net) > before);
     net_delete(net);

@@ -95,37 +95,6 @@ TEST(test_a_start_knows_them)
     net_delete(net);
 }
 
-/* A version that knew nothing of them left sums and no sizes: they are counted when somebody asks.
- */
-TEST(test_what_was_not_kept_is_counted_when_asked)
-{
-    static const char name[] = NODE_SYS_SIZES;
-    struct store_row row = {.family = STORE_SYS, .is_delete = true, .key = slice_text(name)};
-    struct net *net = net_formed(2, 3);
-    struct store memory;
-    uint64_t bytes;
-
-    for (unsigned i = 0; i < 20; i++) {
-        char key[8];
-
-        (void)snprintf(key, sizeof(key), "k%u", i);
-        put(net, "a", key, "value");
-    }
-    stop(net, 1);
-    memory = store_memory_ports(net->peers[1].memory);
-    assert_int_equal(memory.apply(memory.context, &row, 1), STATUS_OK);
-    net_boot(net, 1);
-    net_run(net, 4000);
-    assert_true(node_is_counted(net->peers[1].node));
-    assert_int_equal(held(net->peers[1].node, "a", &bytes), 0);
-    assert_false(node_sizes_are_whole(net->peers[1].node));
-    put(net, "a", "late", "value"); /* while it is counted */
-    net_run(net, 4000);
-    assert_true(node_sizes_are_whole(net->peers[1].node));
-    assert_int_equal(held(net->peers[1].node, "a", &bytes), 21);
-    net_delete(net);
-}
-
 TEST(test_there_is_an_end_to_namespaces)
 {
     struct net *net = net_formed(1, 3);

@@ -66,42 +66,62 @@ TEST(test_sums_of_a_good_stop_are_taken_over)
     net_delete(net);
 }
 
-TEST(test_sums_count_in_the_very_next_opening_only)
+TEST(test_a_start_after_a_crash_replays_the_journal)
 {
     struct net *net = filled(40);
+    struct op delete = net_op(OP_DELETE, "k01", NULL);
 
-    stop(net, 1);
-    boot_open(net, 1);
-    net_run(net, 3000);
-    assert_int_equal(net_put(net, 0, "later", "v")->status, STATUS_OK);
-    net_run(net, 100);
-    net_kill(net, 1);
-    net_run(net, 10);
-    boot_open(net, 1);
-    assert_int_equal(net->traces[TRACE_SUMS_KEPT], 1); /* of the first start */
-    assert_int_equal(node_uncounted(net->peers[1].node),
-                     place_partition_max(net->peers[1].node->place));
-    net_run(net, 3000);
-    assert_int_equal(node_uncounted(net->peers[1].node), 0);
-    assert_int_equal(net->peers[1].node->keys, 41);
-    check_equal(net, 0, 1);
+    for (unsigned life = 1; life <= 3; life++) {
+        uint64_t bytes;
+
+        net_fill(net, 2, 100 * life); /* through several checkpoints */
+        assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
+        net_run(net, 100);
+        bytes = net->peers[1].node->bytes;
+        net_kill(net, 1);
+        net_run(net, 10);
+        boot_open(net, 1);
+        assert_int_equal(net->traces[TRACE_SUMS_KEPT], life);
+        assert_int_equal(node_uncounted(net->peers[1].node), 0);
+        assert_int_equal(net->peers[1].node->bytes, bytes);
+        check_equal(net, 0, 1);
+        net_run(net, 3000);
+    }
     net_delete(net);
 }
 
-TEST(test_a_lost_page_means_to_count)
+static void restart_uncounted(struct net *net)
+{
+    net_kill(net, 1);
+    net_run(net, 10);
+    net_void_checkpoint(net, 1);
+    boot_open(net, 1);
+    assert_int_equal(node_uncounted(net->peers[1].node),
+                     place_partition_max(net->peers[1].node->place));
+}
+
+static bool keep_last(void *context, const struct store_row *row)
+{
+    memcpy(context, row->key.data, row->key.size);
+    return true;
+}
+
+TEST(test_a_damaged_journal_means_to_count)
 {
     struct net *net = filled(10);
-    uint8_t name[] = {'s', 'u', 'm', 's', '/', 0, 0};
-    struct store_row row = {
-        .family = STORE_SYS, .is_delete = true, .key = slice_of(name, sizeof(name))};
     struct store memory = store_memory_ports(net->peers[1].memory);
+    struct store_range all = {.family = STORE_JOURNAL, .rows_max = 100, .bytes_max = UINT32_MAX};
+    uint8_t key[16];
+    struct store_row row = {
+        .family = STORE_JOURNAL, .key = slice_of(key, sizeof(key)), .value = slice_text("junk")};
 
-    stop(net, 1);
+    net_kill(net, 1);
+    assert_int_equal(memory.scan(memory.context, &all, keep_last, key), STATUS_END);
     assert_int_equal(memory.apply(memory.context, &row, 1), STATUS_OK);
     boot_open(net, 1);
     assert_int_equal(net->traces[TRACE_SUMS_KEPT], 0);
-    assert_int_equal(node_uncounted(net->peers[1].node),
-                     place_partition_max(net->peers[1].node->place));
+    net_run(net, 3000);
+    check_equal(net, 0, 1);
     net_delete(net);
 }
 
@@ -111,9 +131,7 @@ TEST(test_who_is_not_counted_is_not_compared)
     struct net *net = filled(40);
     struct node *node;
 
-    net_kill(net, 1);
-    net_run(net, 10);
-    boot_open(net, 1);
+    restart_uncounted(net);
     node = net->peers[1].node;
     node_walk_stop(node, &node->state.recount->walk);
     node->state.recount->walk.is_running = true; /* a page that never comes */
@@ -137,10 +155,7 @@ TEST(test_a_good_stop_while_counting_keeps_nothing)
     struct net *net = filled(10);
     struct event event = {.kind = EVENT_STOP};
 
-    net_kill(net, 1);
-    net_run(net, 10);
-    boot_open(net, 1);
-    assert_true(node_uncounted(net->peers[1].node) > 0);
+    restart_uncounted(net);
     net_step(net, &net->peers[1], &event);
     assert_int_equal(net->peers[1].stops, 1);
     net_kill(net, 1);

@@ -538,6 +538,7 @@ TEST(test_a_returning_peer_adopts_the_time_of_the_members)
         for (unsigned ms = 0; ms < 2 * NET_FOREVER && !net->peers[1].stops; ms += 100)
             net_run(net, 100);
         net_kill(net, 1);
+        net_void_checkpoint(net, 1); /* which delays its return */
         net_boot(net, 1);
         for (unsigned ms = 0; ms < NET_FOREVER && !net->peers[1].node->clocks.is_known; ms++)
             net_run(net, 1);

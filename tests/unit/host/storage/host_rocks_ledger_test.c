@@ -1,0 +1,257 @@
+/* host_rocks_ledger_test.c: large bodies in volumes. Power cuts are in tests/store. */
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "test.h"
+#include "bodies.h"
+#include "crdt.h"
+#include "scratch.h"
+#include "storage/host_rocks_impl.h"
+
+#define SIZE (64u << 10)
+
+static char directory[SCRATCH_SIZE], detail[HOST_DETAIL_SIZE];
+static struct host_rocks *rocks;
+static struct store store;
+static bool may_use_volume;
+
+static bool reopen(void)
+{
+    static const struct host_rocks_options options = {
+        .cache_size = 8u << 20, .may_refill = true, .volume_size = 4 * SIZE};
+    bool is_recovering;
+
+    host_rocks_close(rocks);
+    assert_int_equal(host_rocks_open(&rocks, directory, &options, &is_recovering, detail),
+                     STATUS_OK);
+    store = host_rocks_ports_blocking(rocks);
+    return is_recovering;
+}
+
+static void begin(void)
+{
+    scratch_make(directory);
+    rocks = NULL;
+    may_use_volume = true;
+    assert_false(reopen());
+}
+
+static void end(void)
+{
+    host_rocks_close(rocks);
+    scratch_remove(directory);
+}
+
+static struct slice key_of(uint64_t number)
+{
+    static uint8_t room[STORE_KEY_SIZE_MAX];
+
+    return store_key_obj(number << 40, slice_text("ns"), slice_text("key"), room);
+}
+
+/* A size of 0 deletes the row. */
+static void put(unsigned number, uint64_t stamp, uint64_t seed, size_t size)
+{
+    struct store_row row = {.family = STORE_OBJ,
+                            .is_delete = size == 0,
+                            .may_use_volume = may_use_volume,
+                            .key = key_of(number)};
+
+    row.blob = size ? bodies_record(row.key, stamp, seed, size) : NULL;
+    row.value = blob_slice(row.blob);
+    assert_int_equal(store.apply(store.context, &row, 1), STATUS_OK);
+    blob_drop(&row.blob);
+}
+
+static bool holds(unsigned number, uint64_t stamp, uint64_t seed)
+{
+    struct blob *record = bodies_record(key_of(number), stamp, seed, SIZE);
+    struct store_pin pin;
+    bool is_equal = store.get(store.context, STORE_OBJ, key_of(number), &pin) == STATUS_OK &&
+                    slice_equal(pin.value, blob_slice(record));
+
+    store.release(store.context, &pin);
+    blob_drop(&record);
+    return is_equal;
+}
+
+static bool has_volumes(unsigned count)
+{
+    char path[BODIES_PATH_SIZE];
+
+    return bodies_file(directory, ".vol", count - 1, path);
+}
+
+static void flip_bit(const char *suffix, off_t at)
+{
+    char path[BODIES_PATH_SIZE];
+    uint8_t byte;
+    int fd;
+
+    assert_true(bodies_file(directory, suffix, 0, path));
+    fd = open(path, O_RDWR | O_CLOEXEC);
+    assert_int_equal(pread(fd, &byte, 1, at), 1);
+    byte ^= 1;
+    assert_int_equal(pwrite(fd, &byte, 1, at), 1);
+    close(fd);
+}
+
+/* Counts valid heads, valid records and damaged rows. */
+static bool count_row(void *context, const struct store_row *row)
+{
+    unsigned *counts = context;
+    struct slice body;
+
+    counts[store_record_open(STORE_OBJ, row->key, row->value, &body) != STATUS_OK ? 2
+           : row->full_size                                                       ? 0
+                                                                                  : 1]++;
+    return true;
+}
+
+static void expect_rows(bool is_brief, unsigned heads, unsigned records, unsigned damaged)
+{
+    struct store_range all = {
+        .family = STORE_OBJ, .rows_max = 100, .bytes_max = UINT32_MAX, .is_brief = is_brief};
+    unsigned counts[3] = {0};
+
+    assert_int_equal(store.scan(store.context, &all, count_row, counts), STATUS_END);
+    assert_memory_equal(counts, ((unsigned[]){heads, records, damaged}), sizeof(counts));
+}
+
+TEST(test_a_body_is_written_once_and_freed_alone)
+{
+    begin();
+    put(1, 1, 1, SIZE);
+    put(2, 1, 2, SIZE);
+    put(1, 2, 1, SIZE); /* as a Paxos promise does */
+    assert_int_equal(rocks->ledger.writer.size, 2 * SIZE);
+    put(1, 3, 3, SIZE);
+    assert_true(bodies_await(directory, 2 * SIZE));
+    assert_true(holds(1, 3, 3) && holds(2, 1, 2));
+    put(1, 4, 4, 100);
+    put(2, 0, 0, 0);
+    assert_true(bodies_await(directory, 0));
+    end();
+}
+
+TEST(test_an_empty_volume_is_removed)
+{
+    begin();
+    for (unsigned i = 0; i < 6; i++)
+        put(i, 1, i, SIZE);
+    assert_true(has_volumes(2));
+    for (unsigned i = 0; i < 4; i++)
+        put(i, 0, 0, 0);
+    for (unsigned tries = 0; has_volumes(2); tries++) {
+        assert_true(tries < 2000);
+        usleep(10000);
+        put(9, 0, 0, 0); /* a commit records what has been freed */
+    }
+    assert_false(reopen());
+    assert_true(holds(4, 1, 4) && holds(5, 1, 5));
+    end();
+}
+
+TEST(test_heads_are_read_without_their_bodies)
+{
+    begin();
+    put(1, 1, 1, SIZE);
+    put(2, 1, 2, 100);
+    expect_rows(false, 0, 2, 0);
+    flip_bit(".vol", 1000);
+    expect_rows(true, 1, 1, 0);
+    expect_rows(false, 0, 1, 1);
+    put(1, 1, 1, SIZE); /* a repair must not keep the damaged body */
+    assert_true(holds(1, 1, 1));
+    end();
+}
+
+TEST(test_a_scan_of_one_namespace_reads_no_other_bodies)
+{
+    struct store_range all = {.family = STORE_OBJ, .rows_max = 100, .bytes_max = UINT32_MAX};
+    unsigned counts[3] = {0};
+
+    begin();
+    put(1, 1, 1, SIZE);
+    store_range_limit_bodies(&all, slice_text("n"));
+    assert_int_equal(store.scan(store.context, &all, count_row, counts), STATUS_END);
+    assert_int_equal(counts[0], 1);
+    store_range_limit_bodies(&all, slice_text("ns"));
+    assert_int_equal(store.scan(store.context, &all, count_row, counts), STATUS_END);
+    assert_int_equal(counts[1], 1);
+    end();
+}
+
+TEST(test_a_lost_volume_starts_a_recovery)
+{
+    char path[HOST_PATH_SIZE];
+
+    begin();
+    put(1, 1, 1, SIZE);
+    assert_int_equal(unlink(host_file_path(path, directory, "db/000001.vol")), 0);
+    assert_true(reopen());
+    assert_true(host_rocks_has_lost_commits(rocks));
+    put(2, 1, 2, SIZE);
+    expect_rows(false, 0, 1, 1);
+    end();
+}
+
+TEST(test_no_commit_goes_into_a_deleted_volume)
+{
+    char path[HOST_PATH_SIZE];
+    struct store_row row = {.family = STORE_OBJ, .key = key_of(1)};
+
+    begin();
+    put(1, 1, 1, SIZE);
+    assert_int_equal(unlink(host_file_path(path, directory, "db/000001.vol")), 0);
+    row.blob = bodies_record(row.key, 2, 2, SIZE);
+    row.value = blob_slice(row.blob);
+    assert_int_equal(store.apply(store.context, &row, 1), STATUS_UNKNOWN_OUTCOME);
+    blob_drop(&row.blob);
+    assert_true(reopen());
+    end();
+}
+
+TEST(test_the_body_of_a_lost_row_is_freed)
+{
+    char *error = NULL;
+
+    begin();
+    put(1, 1, 1, SIZE);
+    put(2, 1, 2, SIZE);
+    rocksdb_delete_cf(rocks->db, rocks->settings.write, rocks->families[STORE_OBJ],
+                      (const char *)key_of(1).data, key_of(1).size, &error);
+    assert_null(error);
+    host_rocks_free_orphans(rocks);
+    assert_true(bodies_await(directory, SIZE) && holds(2, 1, 2));
+    end();
+}
+
+TEST(test_the_format_stays_until_a_volume_may_be_used)
+{
+    begin();
+    may_use_volume = false;
+    put(1, 1, 1, SIZE);
+    assert_false(reopen());
+    assert_true(rocks->format < STORE_FORMAT_VOLUMES && !has_volumes(1));
+    may_use_volume = true;
+    put(2, 1, 2, SIZE);
+    assert_false(reopen());
+    assert_int_equal(rocks->format, STORE_FORMAT_VOLUMES);
+    assert_true(holds(1, 1, 1) && holds(2, 1, 2));
+    end();
+}
+
+TEST(test_a_damaged_value_in_a_blob_file_affects_only_its_row)
+{
+    begin();
+    may_use_volume = false;
+    for (unsigned i = 0; i < 5; i++)
+        put(i, 1, i, SIZE);
+    assert_false(reopen()); /* which flushes the log */
+    flip_bit(".blob", 2 * SIZE + SIZE / 2);
+    assert_false(reopen());
+    expect_rows(false, 0, 4, 1);
+    assert_false(holds(2, 1, 2) || rocks->is_damaged);
+    end();
+}
