@@ -101,6 +101,8 @@ http:
   # request_timeout: 2s
   # maximum size of a value; unless this is set, Redis clients may store 8 MiB
   # value_max: 1MiB
+  # accept HTTP/2 from clients, on all HTTP listeners and at the proxy; gRPC needs it
+  # http2: true
   # serve the web UI at /ui/
   # ui: true
   # origins that may make cross-origin requests, such as https://app.example.net; `*` allows any

@@ -365,6 +365,48 @@ TEST(test_curl_speaks_http2)
     assert_string_equal(said, "ok\n2ok\n2");
 }
 
+/* Runs a script in which $URL is the peer and $CA its certificate. */
+static int shell(const char *script)
+{
+    char text[2048], log[256];
+
+    (void)snprintf(text, sizeof text,
+                   "set -eo pipefail; PATH=${BUILD:-build}:$PATH; export XDG_CONFIG_HOME=%s/home; "
+                   "URL=https://127.0.0.1:%u CA=%s; %s",
+                   certs, peer->http, file("first.crt"), script);
+    (void)snprintf(log, sizeof log, "%s/shell.log", cluster.directory);
+    return proc_wait(proc_start((char *const[]){"bash", "-xc", text, NULL}, log), 60000);
+}
+
+TEST(test_http2_can_be_switched_off)
+{
+    const char *limit = limits[0];
+
+    assert_int_equal(peer_stop(peer), 0);
+    limits[0] = "http.http2=false";
+    start(NULL);
+    cluster_await(trusts_served, "first", 20, "the peer serves with TLS");
+    assert_int_equal(shell("test $(curl -so /dev/null --cacert $CA -w %{http_version} $URL/livez) = 1.1; "
+                           "! curl -sf --no-alpn --http2-prior-knowledge --cacert $CA $URL/livez -w "
+                           "%{http_version} | grep -x 2"),
+                     0);
+    assert_int_equal(peer_stop(peer), 0);
+    limits[0] = limit;
+    start(NULL);
+    cluster_await(trusts_served, "first", 20, "the peer serves with TLS");
+}
+
+TEST(test_a_login_is_used_unless_an_address_is_named)
+{
+    assert_int_equal(
+        shell("if gossamer login $URL; then false; fi; test ! -e $XDG_CONFIG_HOME/gossamer; "
+              "gossamer login $URL --ca-file $CA; gossamer set login/a 1; "
+              "test $(stat -c %a $XDG_CONFIG_HOME/gossamer/login.json) = 600; "
+              "if gossamer get login/a --addr $URL; then false; fi; "
+              "gossamer logout; test ! -e $XDG_CONFIG_HOME/gossamer/login.json"),
+        0);
+}
+
 TEST(test_plain_http_is_answered)
 {
     assert_int_equal(client_get(&peer->client, "/livez").status, 400);

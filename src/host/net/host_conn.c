@@ -350,7 +350,7 @@ static bool host_conn_is_h2(struct host_conn *conn)
 {
     struct host_http *http = conn->http;
     struct slice bytes = edge_conn_unread(conn->edge);
-    enum status status = host_h2_begins(bytes);
+    enum status status = host_h2_is_on(http->host) ? host_h2_begins(bytes) : STATUS_BAD;
     struct host_h2_client client = {.fd = conn->io.fd, .from = conn->from, .door = conn->door};
 
     if (status == STATUS_BAD)

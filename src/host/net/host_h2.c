@@ -18,6 +18,11 @@
 
 static const char preface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"; /* RFC 9113 section 3.4 */
 
+bool host_h2_is_on(const struct host *host)
+{
+    return host_config_number(host->config, SETTING_HTTP_HTTP2) != 0;
+}
+
 enum status host_h2_begins(struct slice bytes)
 {
     size_t size = bytes.size < sizeof preface - 1 ? bytes.size : sizeof preface - 1;

@@ -42,6 +42,8 @@ struct host_h2_call {
 
 struct host_h2;
 
+/* host_h2_is_on returns whether new connections may use HTTP/2. */
+bool host_h2_is_on(const struct host *host);
 /* host_h2_begins tells whether a client speaks HTTP/2, by its first bytes: OK; BAD: it does not;
  * INCOMPLETE. */
 enum status host_h2_begins(struct slice bytes) MUST_USE;

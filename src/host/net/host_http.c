@@ -201,7 +201,7 @@ static void host_http_take(struct host_http *http, int fd,
     conn->refusal = is_full ? refusal : NULL;
     if (conn->tls && !edge_listener(listener->id)->routes)
         host_tls_set_alpn(conn->tls, HOST_ALPN_NONE);
-    else if (conn->tls && is_full) /* the rejection can only be sent over HTTP/1.1 */
+    else if (conn->tls && (is_full || !host_h2_is_on(http->host))) /* a rejection is HTTP/1.1 */
         host_tls_set_alpn(conn->tls, HOST_ALPN_HTTP1);
     if (is_full)
         host_http_admit_guest(http, conn, is_greedy ? greedy : http->crowd);

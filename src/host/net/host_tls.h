@@ -119,8 +119,9 @@ void host_tls_sent(struct host_tls_conn *conn, size_t size);
 
 /* --- host_tls_conn.c: socket mode */
 
-/* host_tls_socket_new makes the server's side of a connection for a set; NULL without memory. */
-struct ssl_st *host_tls_socket_new(const struct host_tls *tls, int fd);
+/* host_tls_socket_new makes the server's side of a connection for a set, which offers
+ * the ALPN `protocols`. NULL: no memory. */
+struct ssl_st *host_tls_socket_new(const struct host_tls *tls, int fd, const char *protocols);
 /* host_tls_socket_read and _write behave like recv and send. */
 ssize_t host_tls_socket_read(struct ssl_st *ssl, int fd, void *into, size_t size);
 ssize_t host_tls_socket_write(struct ssl_st *ssl, int fd, const void *bytes, size_t size);

@@ -169,7 +169,7 @@ void host_tls_sent(struct host_tls_conn *conn, size_t size)
 
 /* --- socket mode */
 
-SSL *host_tls_socket_new(const struct host_tls *tls, int fd)
+SSL *host_tls_socket_new(const struct host_tls *tls, int fd, const char *protocols)
 {
     SSL *ssl = SSL_new(tls->set->context);
 
@@ -177,6 +177,7 @@ SSL *host_tls_socket_new(const struct host_tls *tls, int fd)
         SSL_free(ssl);
         return NULL;
     }
+    (void)SSL_set_app_data(ssl, (uintptr_t)protocols);
     SSL_set_accept_state(ssl);
     return ssl;
 }

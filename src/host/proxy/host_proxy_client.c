@@ -430,7 +430,7 @@ static bool client_is_h2(struct host_proxy_client *client)
 {
     struct host_proxy *proxy = client->proxy;
     struct slice bytes = host_proxy_unread(&client->up);
-    enum status status = host_h2_begins(bytes);
+    enum status status = host_h2_is_on(proxy->host) ? host_h2_begins(bytes) : STATUS_BAD;
     const struct host_h2_client taken = {client->io.fd, client->end.ssl, client->from, NULL};
 
     client->is_known = status == STATUS_BAD;
@@ -564,7 +564,7 @@ struct host_proxy_client *host_proxy_client_new(struct host_proxy *proxy, int fd
     int on = 1, unsent = UNSENT_MAX;
 
     if (client && is_tls)
-        client->end.ssl = host_tls_socket_new(proxy->certs, fd);
+        client->end.ssl = host_tls_socket_new(proxy->certs, fd, host_h2_is_on(proxy->host) ? HOST_ALPN_HTTP : HOST_ALPN_HTTP1);
     if (!client || (is_tls && !client->end.ssl)) {
         free(client);
         close(fd);

@@ -85,7 +85,7 @@ static struct link link_new(const char *name, const char *alpn)
     struct link link = {.client = SSL_new(context)};
 
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, link.ends), 0);
-    link.server = host_tls_socket_new(certs, link.ends[0]);
+    link.server = host_tls_socket_new(certs, link.ends[0], HOST_ALPN_HTTP);
     assert_int_equal(SSL_set_fd(link.client, link.ends[1]), 1);
     if (name)
         assert_int_equal(SSL_set_tlsext_host_name(link.client, name), 1);

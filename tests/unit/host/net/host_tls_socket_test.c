@@ -53,7 +53,7 @@ static void meet(const char *name)
     uint8_t byte;
 
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends), 0);
-    server = host_tls_socket_new(certs, ends[0]);
+    server = host_tls_socket_new(certs, ends[0], HOST_ALPN_HTTP);
     client = SSL_new(context);
     assert_int_equal(SSL_set_fd(client, ends[1]), 1);
     if (name)
@@ -160,7 +160,7 @@ TEST_ANEW(test_who_speaks_no_tls_is_told)
     char got[512] = "";
 
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends), 0);
-    server = host_tls_socket_new(certs, ends[0]);
+    server = host_tls_socket_new(certs, ends[0], HOST_ALPN_HTTP);
     assert_int_equal(send(ends[1], text, sizeof text - 1, 0), sizeof text - 1);
     assert_int_equal(host_tls_socket_read(server, ends[0], got, 10), -1);
     assert_int_equal(errno, EPROTO);
