@@ -61,8 +61,11 @@ int cli_run(int argc, char **argv)
     if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
         return cli_fail(CLI_FAILURE, NULL, "cannot initialize libcurl");
     cli_table_whole(cli.is_wide);
-    cli.addresses = cli_secure_addresses(&cli, addresses);
-    code = cli_token(&cli) ? cli.command->run(&cli) : CLI_USAGE;
+    code = cli_token(&cli) ? cli_login_apply(&cli) : CLI_USAGE;
+    if (code == CLI_DONE) {
+        cli.addresses = cli_secure_addresses(&cli, addresses);
+        code = cli.command->run(&cli);
+    }
     if ((fflush(stdout) != 0 || ferror(stdout)) && code == CLI_DONE)
         code = cli_unwritten();
     free(cli.token);

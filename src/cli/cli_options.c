@@ -200,6 +200,7 @@ static const struct {
     enum cli_option option;
     const char *command, *value, *help;
 } option_meanings[] = {
+    {OPTION_ALL, "help", NULL, "list all commands"},
     {OPTION_OUTPUT, "sql", "table|wide|json|ndjson|csv",
      "output format; in JSON, each row is an object"},
     {OPTION_OUTPUT, "export", "ndjson|csv", "output format (default ndjson)"},

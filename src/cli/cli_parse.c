@@ -1,4 +1,4 @@
-/* cli_parse.c: from arguments to a command, its arguments and options; help and did-you-mean. */
+/* cli_parse.c: from arguments to a command, its arguments and options, and did-you-mean. */
 #include "cli_room.h"
 
 #include <stdlib.h>
@@ -143,71 +143,6 @@ bool cli_split_key(const char *text, struct slice *ns, struct slice *key)
     return true;
 }
 
-/* --- help */
-
-static void help_options(const struct cli_command *command, cli_option_set options)
-{
-    printf("\noptions:\n");
-    for (unsigned i = 0; i < OPTION_COUNT; i++) {
-        struct cli_option_row row = cli_option_for(command, i);
-        char name[64];
-
-        if (!(options >> i & 1))
-            continue;
-        if (row.letter)
-            snprintf(name, sizeof(name), "-%c, --%s %s", row.letter, row.name,
-                     row.value ? row.value : "");
-        else
-            snprintf(name, sizeof(name), "--%s %s", row.name, row.value ? row.value : "");
-        cli_print("  %-32s %s\n", name, row.help);
-    }
-}
-
-static void cli_help_command(const struct cli_command *command)
-{
-    printf("example: %s\n\n", command->example);
-    printf("usage: gossamer %s%s%s [options]\n", command->words, command->arguments[0] ? " " : "",
-           command->arguments);
-    printf("  %s\n", command->summary);
-    help_options(command, command->options | OPTIONS_COMMON);
-}
-
-/* Returns the first command of a group such as "kv", or NULL if there is no such group. */
-static const struct cli_command *group_first(const char *group)
-{
-    const struct cli_command *command;
-    size_t size = strlen(group);
-
-    for (unsigned i = 0; (command = cli_command_at(i)); i++)
-        if (strncmp(command->words, group, size) == 0 && command->words[size] == ' ')
-            break;
-    return command;
-}
-
-static void cli_help(const char *group)
-{
-    const struct cli_command *command;
-
-    printf("example: %s\n\n", group ? group_first(group)->example : "gossamer status");
-    printf("usage: gossamer COMMAND [options]\n\ncommands:\n");
-    for (unsigned i = 0; (command = cli_command_at(i)); i++) {
-        char name[64];
-
-        if (group && strncmp(command->words, group, strlen(group)) != 0)
-            continue;
-        snprintf(name, sizeof(name), "%s %s", command->words, command->arguments);
-        cli_print("  %-32s %s\n", name, command->summary);
-    }
-    if (!group) {
-        printf("\naliases:");
-        for (const struct cli_alias *alias = cli_aliases; alias->word; alias++)
-            if (alias->is_short)
-                printf("  %s = %s", alias->word, alias->command);
-        putchar('\n');
-    }
-    help_options(NULL, OPTIONS_COMMON | (group ? 0 : OPTION(VERSION)));
-}
-
 /* --- parsing */
 
 static const char *command_words_at(unsigned at)
@@ -251,30 +186,6 @@ static int parse_short(struct cli *cli)
     cli->arguments[0] = "kv";
     cli->arguments[1] = strchr(alias->command, ' ') + 1;
     return CLI_DONE;
-}
-
-/* "route remove" is "route rm", and "service ls" is "services": both are tried. */
-static void parse_other_word(struct cli *cli)
-{
-    static const char *const groups[][3] = {{"service", "remove", "services"},
-                                            {"route", "rm", "routes"}};
-    static const char *const words[] = {"rm", "remove", "del", "delete", "ls", "list"};
-    unsigned word = 0;
-
-    while (word < 6 && cli->argument_count > 1 && strcmp(cli->arguments[1], words[word]) != 0)
-        word++;
-    for (unsigned i = 0; i < 2 && cli->argument_count > 1 && word < 6; i++) {
-        if (strcmp(cli->arguments[0], groups[i][0]) != 0)
-            continue;
-        if (word < 4) {
-            cli->arguments[1] = groups[i][1];
-            continue;
-        }
-        cli->arguments[0] = groups[i][2];
-        cli->argument_count--;
-        memmove(cli->arguments + 1, cli->arguments + 2,
-                (cli->argument_count - 1) * sizeof(cli->arguments[0]));
-    }
 }
 
 /* Tells whether the words of a command are the first arguments, and how many they are. */
@@ -334,12 +245,12 @@ static void parse_group_hint(const char *group, char *hint, size_t capacity)
 static int parse_unknown(const struct cli *cli)
 {
     char words[2 * WORD_MAX + 2], hint[3 * WORD_MAX];
-    bool has_group = cli->argument_count > 1 && group_first(cli->arguments[0]);
+    bool has_group = cli->argument_count > 1 && cli_group_first(cli->arguments[0]);
     const char *near;
 
     snprintf(words, sizeof(words), "%.60s%s%.60s", cli->arguments[0], has_group ? " " : "",
              has_group ? cli->arguments[1] : "");
-    if (cli->argument_count > 2 && group_first(words))
+    if (cli->argument_count > 2 && cli_group_first(words))
         snprintf(words, sizeof(words), "%.30s %.30s %.60s", cli->arguments[0], cli->arguments[1],
                  cli->arguments[2]);
     near = parse_near(cli, words);
@@ -486,7 +397,8 @@ static int parse_check_options(struct cli *cli)
                         "invalid duration \"%s\"", cli->options[OPTION_TIMEOUT]);
     if (!addr)
         addr = getenv("GOSSAMER_ADDR");
-    cli->addresses = addr && addr[0] ? addr : CLI_ADDRESS_DEFAULT;
+    cli->has_address = addr && addr[0];
+    cli->addresses = cli->has_address ? addr : CLI_ADDRESS_DEFAULT;
     return CLI_DONE;
 }
 
@@ -504,9 +416,9 @@ static int parse_help(struct cli *cli)
         printf("gossamer %s\n", GOSSAMER_VERSION);
         return CLI_DONE;
     }
-    if (group && (!group_first(group) || (cli->argument_count > 1 && !group_first(two))))
+    if (group && (!cli_group_first(group) || (cli->argument_count > 1 && !cli_group_first(two))))
         return parse_unknown(cli);
-    cli_help(group);
+    cli_help(group, cli->options[OPTION_ALL] != NULL);
     return is_asked ? CLI_DONE : CLI_USAGE;
 }
 
@@ -515,7 +427,7 @@ int cli_command_find(struct cli *cli)
     unsigned words = 0;
     int code = parse_short(cli);
 
-    parse_other_word(cli);
+    cli_respell(cli);
     for (unsigned i = 0; words == 0 && (cli->command = cli_command_at(i)); i++)
         words = command_fits(cli->command, cli);
     cli->argument_count -= words;
@@ -535,9 +447,11 @@ int cli_help_show(struct cli *cli)
         return cli_manual_json();
     cli->options[OPTION_HELP] = "";
     (void)cli_command_find(cli);
-    if (!cli->command)
+    if (cli->command)
+        cli_help_command(cli->command);
+    else if (cli->argument_count != 1 || cli_group_first(cli->arguments[0]) ||
+             !cli_help_topic(cli->arguments[0]))
         return parse_help(cli);
-    cli_help_command(cli->command);
     return CLI_DONE;
 }
 

@@ -174,7 +174,9 @@ struct cli {
         const char *value;
     } given[CLI_GIVEN_MAX]; /* every occurrence of an option, for those that are repeatable */
     unsigned given_count;
-    const char *addresses; /* from --addr, GOSSAMER_ADDR or the default */
+    const char *addresses; /* from --addr, GOSSAMER_ADDR, the login or the default */
+    bool has_address; /* from one of the first two */
+    char respelled[32]; /* cli_respell */
     char *token;           /* owned; NULL: none */
     char at[32];           /* for cli_time_option */
     long timeout_ms;
@@ -230,6 +232,22 @@ struct cli_option_row cli_option_for(const struct cli_command *command, unsigned
 /* cli_manual prints gossamer(1), cli_manual_json the table of commands. */
 void cli_manual(void);
 int cli_manual_json(void);
+
+/* cli_respell replaces another spelling of a command, in the first arguments, by its name. */
+void cli_respell(struct cli *cli);
+/* cli_login_apply fills in the address, CA and token of the login or the local peer, unless the user
+ * has named an address. */
+int cli_login_apply(struct cli *cli);
+
+/* --- help (cli_help.c) */
+
+/* cli_help lists the commands of a group such as "kv". Without one, it prints the overview, or all. */
+void cli_help(const char *group, bool is_all);
+void cli_help_command(const struct cli_command *command);
+/* cli_help_topic lists the commands for a task or a word. False: there are none. */
+bool cli_help_topic(const char *topic);
+/* cli_group_first returns the first command of a group, or NULL if there is no such group. */
+const struct cli_command *cli_group_first(const char *group);
 
 /* --- what a shell asks (cli_complete.c) */
 
@@ -648,7 +666,7 @@ unsigned cli_scale_wanted(struct cli_scale *scale, unsigned instances, long load
 
 /* --- commands, by the folder that defines them */
 
-cli_handler cli_help_show, cli_completion;
+cli_handler cli_help_show, cli_completion, cli_login, cli_logout;
 /* apply/ */
 cli_handler cli_apply;
 /* cluster/ */

@@ -84,6 +84,8 @@ int cli_tokens_add(struct cli *cli)
         fprintf(stderr, "created token %s; its secret will not be shown again\n",
                 cli_string(json, "id"));
         token_note_namesakes(cli, json);
+        if (cli->argument_count == 2 && strstr(cli->arguments[1], "write"))
+            fputs("note: this token can also change the proxy's routes; one with a prefix cannot\n", stderr);
     }
     return code;
 }

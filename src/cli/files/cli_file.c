@@ -165,7 +165,30 @@ static int ls_visit(void *context, json_t *page)
     return code;
 }
 
-int cli_file_ls(struct cli *cli)
+/* As for S3, every strong namespace is a bucket. Those of Gossamer itself begin with `_`. */
+static int ls_buckets(const struct cli *cli)
+{
+    json_auto_t *json = NULL, *buckets = json_array();
+    json_t *space;
+    size_t at;
+    int code;
+
+    if (cli->options[OPTION_RECURSIVE] || cli->options[OPTION_AT])
+        return cli_fail(CLI_USAGE, cli->command->example, "--recursive and --at need a bucket");
+    code = cli_get_json(cli, "/v1/namespaces", &json, NULL);
+    json_array_foreach (json_object_get(json, "namespaces"), at, space)
+        if (cli_has_text(space, "conflict", "strong") && CLI_TEXT(space, "namespace")[0] != '_')
+            (void)json_array_append(buckets, json_object_get(space, "namespace"));
+    if (code != CLI_DONE || cli->is_json)
+        return code == CLI_DONE ? cli_put_json(json_pack("{s:O}", "buckets", buckets)) : code;
+    json_array_foreach (buckets, at, space)
+        cli_print("%s/\n", json_string_value(space));
+    if (json_array_size(buckets) == 0)
+        fputs("note: there are no buckets; `gossamer file put` creates one\n", stderr);
+    return CLI_DONE;
+}
+
+static int ls_files(struct cli *cli)
 {
     struct ls_output output = {0};
     struct file_listing listing = {.is_recursive = cli->options[OPTION_RECURSIVE] != NULL,
@@ -186,6 +209,11 @@ int cli_file_ls(struct cli *cli)
     if (code == CLI_DONE && output.count == 0)
         fprintf(stderr, "note: no file starts with %s\n", cli->arguments[0]);
     return code;
+}
+
+int cli_file_ls(struct cli *cli)
+{
+    return cli->argument_count == 0 ? ls_buckets(cli) : ls_files(cli);
 }
 
 /* --- rm */

@@ -91,7 +91,7 @@ TEST(test_mistakes_are_named)
     assert_has(told.err, "did you mean \"gossamer get\"?");
     tool(&told, "gett", "app/a", NULL); /* nearer than rtt */
     assert_has(told.err, "did you mean \"gossamer get\"?");
-    tool(&told, "kv", "delete", "app/a", NULL);
+    tool(&told, "delete", "app/a", NULL);
     assert_has(told.err, "did you mean \"gossamer kv del\"?");
     tool(&told, "kv", NULL);
     assert_int_equal(told.code, CLI_USAGE);
