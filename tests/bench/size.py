@@ -95,7 +95,7 @@ def metric(peer: dict[str, Any], name: str) -> float:
     return -1
 
 
-def io_of(pid: int, field: str) -> int:
+def io_of(pid: int | str, field: str) -> int:
     return int(Path(f"/proc/{pid}/io").read_text().split(f"{field}:")[1].split()[0])
 
 
@@ -110,22 +110,30 @@ def report(name: str, result: str, target: str) -> None:
 # --- bytes read at two sizes
 
 
-def bytes_read(peers: Peers, action: Callable[[], object]) -> int:
+def read_so_far(pid: int) -> tuple[int, int]:
+    """Returns the bytes that a peer has read, and those of them that compactions have read."""
+    tasks = Path(f"/proc/{pid}/task").glob("*/comm")
+    return io_of(pid, "rchar"), sum(io_of(f"{pid}/task/{task.parent.name}", "rchar")
+                                    for task in tasks if task.read_text().startswith("rocksdb:"))
+
+
+def bytes_read(peers: Peers, action: Callable[[], object]) -> tuple[int, ...]:
     rest(pids_of(peers))
-    before = {pid: io_of(pid, "rchar") for pid in pids_of(peers)}
+    before = {pid: read_so_far(pid) for pid in pids_of(peers)}
     action()
     time.sleep(3)  # background jobs begin at their next tick
     rest(pids_of(peers))
-    return sum(io_of(pid, "rchar") - before.get(pid, 0) for pid in pids_of(peers))
+    return tuple(sum(read_so_far(pid)[i] - before.get(pid, (0, 0))[i] for pid in pids_of(peers))
+                 for i in range(2))
 
 
 def in_volumes(peers: Peers) -> int:
     return sum(path.stat().st_blocks * 512 for path in Path(peers.work).glob("*/db/*.vol"))
 
 
-def operations(peers: Peers, step: int, keys: int) -> dict[str, float]:
+def operations(peers: Peers, step: int, keys: int) -> dict[str, Any]:
     port, doomed = peers[0]["http"], [50 * MB] + [MB] * 50
-    row: dict[str, float] = {}
+    row: dict[str, Any] = {}
 
     def restart() -> None:
         peers.stop()
@@ -159,11 +167,13 @@ def operations(peers: Peers, step: int, keys: int) -> dict[str, float]:
     for peer in list(peers):  # so that all caches are cold and all logs empty, at both sizes
         peers.append(peers.pop(peers.index(peer)))
         restart()
+        rest(pids_of(peers))
     for name, action in (
             ("create a bucket", lambda: peers.ask("PUT", f"/v1/namespaces/empty-{step}",
                                                   {"conflict": "strong"})),
             ("change a setting",
-             lambda: peers.ask("PUT", "/v1/namespaces/bench", {"balance": ("rr", "hcl")[step % 2]})),
+             lambda: peers.ask("PUT", "/v1/namespaces/bench",
+                               {"balance": ("rr", "hcl")[step % 2]})),
             ("list 1,000 objects", listing), ("restart", restart), ("repair 100 keys", repair),
             ("delete 100 MB", delete), ("an idle minute", lambda: time.sleep(60))):
         row[name] = bytes_read(peers, action)
@@ -186,10 +196,13 @@ def reads() -> None:
             rows.append(operations(peers, step, keys))
             print(f"size: {size:g} GB: {rows[-1]}", file=sys.stderr, flush=True)
     ready = [row.pop("ready") for row in rows]
-    for name, small in rows[0].items():
-        large = rows[-1][name]
+    for name, (small, small_compacted) in rows[0].items():
+        large, compacted = rows[-1][name]
+        apart = (f"; {(large - compacted) / (small - small_compacted):.2f} without compactions"
+                 if compacted or small_compacted else "")
         report(f"Bytes read at {SIZES[-1]:g} GB against {SIZES[0]:g} GB: {name}",
-               f"{large / small:.2f} ({large / MB:.2f} and {small / MB:.2f} MB)", "at most 1.5")
+               f"{large / small:.2f} ({large / MB:.2f} and {small / MB:.2f} MB){apart}",
+               "at most 1.5")
     report("From the restart after `kill -9` until repair can run", f"{max(ready):.1f} s", "3 s")
 
 
