@@ -85,6 +85,11 @@ http:
     # cert_file: 
     # PEM file with the private key of the certificate, mode 0600
     # key_file: 
+    # issue and renew this peer's certificate from the cluster's own CA; the peer writes it with its
+    # key to http.tls.cert_file, and the CA's certificate to ca.crt in the same directory
+    # managed: false
+    # how long a managed certificate is valid; it is renewed after a third of this time
+    # lifetime: 90d
     # PEM file with CA certificates; clients must present a certificate signed by one of them
     # client_ca_file: 
   # maximum number of concurrent client connections

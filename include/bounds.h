@@ -52,9 +52,11 @@
 #define NAMESPACE_RECORD_SIZE_MAX 128 /* bytes of one record of settings */
 
 /* --- API tokens: every peer has all of them, in memory and in each comparison of tables */
-#define TOKENS_MAX 1024      /* revoked ones too: 8 KiB of a TABLE */
-#define TOKEN_NAME_MAX 64    /* bytes */
-#define TOKEN_PREFIX_MAX 192 /* bytes; a namespace and a good part of a key */
+#define TOKENS_MAX 1024        /* revoked ones too: 8 KiB of a TABLE */
+#define TOKEN_NAME_MAX 64      /* bytes */
+#define BACKUP_RECORD_MAX 8192 /* bytes; a plan may have the session token of an S3 user */
+#define APP_NAME_MAX 40        /* bytes; the names of its namespaces add a suffix */
+#define TOKEN_PREFIX_MAX 192   /* bytes; a namespace and a good part of a key */
 
 /* --- services: every peer has all of them, in memory and in each comparison */
 #define CATALOG_INSTANCES_MAX 4096u /* 20 MB at the worst, 4 MB as people register them */

@@ -91,6 +91,11 @@ void read_label(struct reader *reader, struct label *label);
 
 /* label_make copies at most NAME_SIZE_MAX bytes of `text` into a label. */
 struct label label_make(struct slice text);
+/* label_slice returns the bytes of a label. */
+static inline struct slice label_slice(const struct label *label)
+{
+    return slice_of(label->text, label->size);
+}
 /* label_equal tells whether two labels hold the same bytes. */
 bool label_equal(const struct label *a, const struct label *b);
 

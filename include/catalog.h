@@ -126,6 +126,8 @@ struct route_backend {
 #define ROUTE_UPGRADE_SERVICE "_needs-a-newer-peer"
 /* The service of a route with `redirect`. It has no instances. */
 #define ROUTE_REDIRECT_SERVICE "_redirect"
+/* The service of a route to the peer's own S3 front end. It has no instances either. */
+#define S3_SERVICE "_s3"
 
 struct route {
     struct slice service;

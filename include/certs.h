@@ -5,7 +5,8 @@
  *   record     a key of CERTS_NAMESPACE: the certificate of one name, and the state of its order
  *   mirror     this peer's copy of all records, from which it serves
  *   data key   encrypts the private keys; it is stored encrypted by the cluster key
- *   holder     the peer that is running a name's order; it has a lease in the record
+ *   authority  the cluster's own CA, which signs the peers' certificates; it has a record like a
+ * name holder     the peer that is running a name's order; it has a lease in the record
  *
  * The flows of this module own no memory, so a driver may abandon them. */
 #ifndef GOSSAMER_CERTS_H
@@ -14,6 +15,7 @@
 #include "bytes.h"
 #include "flow.h"
 
+#define CERT_AUTHORITY "@ca"     /* the name of the authority, which no host can have */
 #define CERTS_MAX 10000u         /* names */
 #define CERT_NAME_MAX 253u       /* bytes */
 #define CERT_NAMES_MAX 100u      /* of one certificate */
@@ -27,6 +29,7 @@
 
 struct catalog;
 struct certs;
+struct json_t;
 struct seal_keyring;
 
 /* What a certificate says. */
@@ -37,6 +40,7 @@ struct cert_facts {
      * if the field is missing or too long. */
     uint8_t issuer_key[64], serial[32];
     size_t issuer_key_size, serial_size;
+    bool is_authority; /* it may sign other certificates */
     unsigned name_count;
     char names[CERT_NAMES_MAX][CERT_NAME_MAX + 1]; /* its DNS names, in lower case */
 };
@@ -104,7 +108,11 @@ struct cert_view {
     bool is_manual;
     uint64_t not_before_ms, not_after_ms, next_attempt_ms; /* 0: none */
     uint32_t failures;
+    const char *chain, *sealed_key; /* empty if there is no certificate yet */
 };
+/* certs_export_key returns the private key of a view as a JSON string in PEM, or NULL if this peer
+ * cannot decrypt it. */
+struct json_t *certs_export_key(const struct certs *certs, const struct cert_view *view);
 /* certs_each visits the names that have a certificate or need one, in no particular order. */
 void certs_each(struct certs *certs, void (*visit)(void *context, const struct cert_view *view),
                 void *context);
@@ -133,6 +141,12 @@ void certs_remove(struct certs_flow *flow, struct slice name);
 
 struct certs_add {
     struct certs_flow base;
+    /* A parameter. The last two store the certificate under CERT_AUTHORITY alone. */
+    enum {
+        CERT_ADD_NAMES,
+        CERT_ADD_AUTHORITY,
+        CERT_ADD_FIRST_AUTHORITY /* unless there is one */
+    } mode;
     struct cert_facts facts; /* the outcome */
     /* Private. */
     unsigned added;

@@ -167,8 +167,12 @@ struct result_cluster {
     struct label away[CLUSTER_AWAY_MAX];
     uint32_t full_count; /* peers whose disks take no new values, and the first of them */
     struct label full[CLUSTER_AWAY_MAX];
-    struct label lost_rows; /* a peer with SELF_LOST_ROWS, or empty */
-    uint64_t last_loss_ms;  /* when acknowledged writes may last have been lost; 0: never */
+    struct label lost_rows;  /* a peer with SELF_LOST_ROWS, or empty */
+    uint64_t backup_ms;      /* the time of the newest verified backup; 0: none is known */
+    uint64_t backup_plan_ms; /* when the plan for daily backups last changed */
+    bool has_backup_plan;
+    uint32_t others_draining; /* peers */
+    uint64_t last_loss_ms;    /* when acknowledged writes may last have been lost; 0: never */
     uint8_t cell_bits; /* first bits that the ids of all these peers share; 0: there is one cell */
     uint32_t partitions, partitions_moving, partitions_unavailable, partitions_under;
     struct result_outage outage;    /* why partitions are unavailable, and in which namespaces */

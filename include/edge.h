@@ -149,6 +149,9 @@ typedef struct edge_memory edge_memory_of(void *context);
 /* Called when a request on one connection has closed another one, or has given it output. */
 typedef void edge_closed(void *context, struct edge_conn *conn);
 
+/* Disconnects the present clients of other machines, each between two of its requests. */
+typedef void edge_disconnect(void *context);
+
 enum edge_audit_event {
     AUDIT_RECORDED, /* edge_audit_flush has work; there is no text */
     AUDIT_DELAYED,  /* an entry could not be stored at once; reported once for each */
@@ -181,25 +184,26 @@ struct edge_config {
     uint32_t pipeline_max;         /* requests in flight per connection; 0: EDGE_PIPELINE_MAX */
     const struct edge_setting *settings; /* without secrets */
     uint32_t setting_count;
-    edge_configure *configure;  /* NULL: settings cannot be changed */
-    edge_clients *clients;      /* NULL: no connections are listed */
-    edge_traffic_at *traffic;   /* NULL: there is no proxy */
-    edge_tally_at *tally;       /* same */
-    edge_distance_to *distance; /* NULL: all peers are equally far */
-    edge_ns_test *ordered;      /* the namespace is strong; NULL: none is */
-    edge_ns_test *together;     /* it has placement=together; NULL: none has */
-    edge_ns_test *awaited;      /* it is about to become strong (resp.conflict); NULL: never */
-    edge_ns_test *batches;      /* the peer can run local batches (txn.h) in it; NULL: never */
-    edge_ns_test *full;         /* its quota has no space for another key; NULL: never */
-    edge_quota_of *quota;       /* NULL: no namespace has one */
-    edge_is_joined *joined;     /* NULL: always */
-    edge_is_joined *isolated;   /* no majority of the peers is reachable; NULL: never */
-    edge_member_at *member;     /* NULL: no members are known */
-    edge_memory_of *memory;     /* NULL: unknown */
-    edge_closed *closed;        /* NULL: requests cannot affect other connections */
-    edge_audit_hook *audit;     /* may be NULL */
-    void *context;              /* passed to all of these callbacks */
-    uint64_t seed;              /* for generated keys and trace ids; not for secrets */
+    edge_configure *configure;   /* NULL: settings cannot be changed */
+    edge_clients *clients;       /* NULL: no connections are listed */
+    edge_traffic_at *traffic;    /* NULL: there is no proxy */
+    edge_tally_at *tally;        /* same */
+    edge_distance_to *distance;  /* NULL: all peers are equally far */
+    edge_ns_test *ordered;       /* the namespace is strong; NULL: none is */
+    edge_ns_test *together;      /* it has placement=together; NULL: none has */
+    edge_ns_test *awaited;       /* it is about to become strong (resp.conflict); NULL: never */
+    edge_ns_test *batches;       /* the peer can run local batches (txn.h) in it; NULL: never */
+    edge_ns_test *full;          /* its quota has no space for another key; NULL: never */
+    edge_quota_of *quota;        /* NULL: no namespace has one */
+    edge_is_joined *joined;      /* NULL: always */
+    edge_is_joined *isolated;    /* no majority of the peers is reachable; NULL: never */
+    edge_member_at *member;      /* NULL: no members are known */
+    edge_memory_of *memory;      /* NULL: unknown */
+    edge_closed *closed;         /* NULL: requests cannot affect other connections */
+    edge_disconnect *disconnect; /* may be NULL */
+    edge_audit_hook *audit;      /* may be NULL */
+    void *context;               /* passed to all of these callbacks */
+    uint64_t seed;               /* for generated keys and trace ids; not for secrets */
     /* /metrics reports the sum. The front end writes [0], and reads the others unless NULL. */
     struct metrics *metrics[EDGE_METRICS];
 

@@ -107,8 +107,11 @@ enum op_kind {
     OP_PAUSE = 45,
     /* Updates the state of a hash function on a worker thread. (digest, digest) */
     OP_DIGEST = 53,
+    /* Returns the records about backups, after it has replaced one if `is_write`. FOREIGN: a peer
+     * is older. (backups, backups) */
+    OP_BACKUPS = 54,
 };
-#define OP_KINDS (OP_DIGEST + 1)
+#define OP_KINDS (OP_BACKUPS + 1)
 
 /* The type of a value, numbered as enum crdt_kind. */
 enum value_type {
@@ -431,6 +434,7 @@ struct op_subscribe {
     /* The numbers of the databases whose keyspace events are wanted, separated by spaces. `ns` is
      * then the namespace of database 0. */
     struct slice databases;
+    struct slice app;     /* the application whose databases those are; empty: none */
     uint64_t subscriber;  /* the front end's number for the client */
     uint32_t notify_mask; /* with `databases`: NOTIFY_* bits */
     enum listen_kind listen;
@@ -471,8 +475,9 @@ struct op_service {
     uint64_t known_change;
     enum service_step step;
     uint32_t load_percent;
-    uint8_t health;  /* enum health (catalog.h) */
-    bool is_enabled; /* false ends a drain or a hold, and removes a route */
+    uint8_t health;    /* enum health (catalog.h) */
+    bool is_enabled;   /* false ends a drain or a hold, and removes a route */
+    bool is_with_peer; /* DRAIN: it ends as soon as the instance's peer is not draining */
     /* WAIT: the catalog must include other cells. If one has not answered, the result has
      * `lacks_cell`, and its status is UNREACHABLE if no instance of `name` is known. */
     bool is_global;
@@ -543,9 +548,33 @@ struct op_tokens {
     struct slice name;
     struct slice prefix; /* the token covers only the keys that begin with this */
     uint64_t ttl_ms;     /* 0: it never expires */
+    /* With a hash, a token from elsewhere is added, with these times. STALE: it is known. */
+    struct slice hash;
+    uint64_t made_ms, expires_ms;
     uint64_t id;
     enum token_step step;
     uint8_t scopes; /* TOKEN_* bits */
+};
+
+/* What the cluster knows about its backups. Each record is JSON that the core does not read. */
+enum backup_record {
+    BACKUP_PLAN,     /* where daily backups go */
+    BACKUP_REQUEST,  /* an operator wants one now */
+    BACKUP_ATTEMPT,  /* the latest one that the plan has started, and its outcome */
+    BACKUP_VERIFIED, /* the newest one that was verified, whatever took it */
+    BACKUP_RECORDS
+};
+
+/* The variables that a plan may have, which are those that a backup to S3 reads. */
+#define BACKUP_VARIABLES                                                                           \
+    "AWS_ENDPOINT_URL AWS_ENDPOINT_URL_S3 AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY "                \
+    "AWS_SESSION_TOKEN AWS_REGION AWS_DEFAULT_REGION AWS_MAX_ATTEMPTS AWS_CA_BUNDLE"
+
+struct op_backups {
+    struct slice body; /* at most BACKUP_RECORD_MAX bytes; empty: the record is deleted */
+    uint64_t taken_ms; /* BACKUP_VERIFIED: the time of the backup; an older one changes nothing */
+    enum backup_record record;
+    bool is_write;
 };
 
 /* A request. Its slices live as long as the event that carries it. The node copies those that it
@@ -600,6 +629,7 @@ struct op {
         struct op_keys keys;
         struct op_invite invite;
         struct op_tokens tokens;
+        struct op_backups backups;
         struct {
             struct slice names;  /* of the namespaces, separated by spaces */
             struct slice prefix; /* only the keys that begin with this */
@@ -843,6 +873,13 @@ struct result_space {
     bool is_counting;      /* `used` is too low, because no total has arrived yet */
 };
 
+struct result_backup {
+    struct slice body; /* empty: there is none */
+    uint64_t stamp;    /* greater for a later version */
+    uint64_t
+        time_ms; /* of the write, or for BACKUP_VERIFIED of the backup; 0: it is in the future */
+};
+
 /* Each kind sets the parts that it is about, and leaves the others NULL. */
 struct result_view {
     const struct result_self *self;       /* OP_SELF, OP_READY */
@@ -910,8 +947,9 @@ struct result {
         struct result_scan scan;
         struct result_restore restore;
         struct result_keys keys;
-        struct slice digest; /* the new state */
-        uint64_t lock;       /* OP_NSLOCK: the id for op.lock */
+        struct slice digest;                 /* the new state */
+        uint64_t lock;                       /* OP_NSLOCK: the id for op.lock */
+        const struct result_backup *backups; /* BACKUP_RECORDS of them */
         const struct result_gossip *gossip;
         const struct result_mesh *mesh;
         const struct result_sql *sql; /* NULL if the query was refused at once */

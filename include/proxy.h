@@ -360,6 +360,8 @@ uint64_t proxy_cached_bytes(const struct proxy *proxy);
  * request for the listener `site`, whose target it writes to `target`. Call it right after
  * proxy_cache_enter, so that the response and the cache belong to the same deployment. */
 bool proxy_site_rewrite(const struct proxy *proxy, struct proxy_head *head, struct writer *target);
+/* proxy_is_for_s3 returns whether the route of a request leads to the listener `s3`. */
+bool proxy_is_for_s3(const struct proxy *proxy, struct proxy_head *head);
 
 /* --- the options of routes (proxy_admit.c, proxy_option.c, proxy_login.c, proxy_redirect.c) */
 

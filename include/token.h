@@ -1,5 +1,9 @@
 /* token.h: the API tokens of a cluster. A token never changes but for being revoked, once and for
- * good, so two lists merge by union in any order; the secret itself is kept nowhere. */
+ * good, so two lists merge by union in any order; the secret itself is kept nowhere.
+ *
+ * A token with the prefix "@NAME" belongs to the *application* NAME (docs/reference/apps.md). It
+ * covers the namespaces NAME, NAME_kv and NAME_db0 to NAME_db15. A peer that does not know
+ * applications finds no namespace in that prefix, and so allows nothing. */
 #ifndef GOSSAMER_TOKEN_H
 #define GOSSAMER_TOKEN_H
 
@@ -43,6 +47,45 @@ bool token_is_live(const struct token *token, uint64_t wall_ms);
 /* token_covers tells whether a key of a namespace, or all that begins with `key`, is in its reach.
  */
 bool token_covers(const struct token *token, struct slice ns, struct slice key);
+/* token_key_prefix returns the prefix to which the token limits the keys of a namespace. */
+struct slice token_key_prefix(const struct token *token, struct slice ns);
+
+/* --- applications (app.c) */
+
+#define APP_MARK '@'
+#define APP_KEYS "_kv"
+#define APP_DATABASE "_db"
+#define DATABASE_LAST 15 /* Redis has the databases 0 to 15 by default */
+#define APP_S3_ID_SIZE (3 + 16 + 1)
+#define APP_S3_SECRET_SIZE (40 + 1)
+
+/* token_app returns the name of a token's application. It is empty for another token, or NULL. */
+struct slice token_app(const struct token *token);
+/* app_is_name returns whether an application may have this name, which is also that of a bucket. */
+bool app_is_name(struct slice name);
+/* app_of returns the application that would own a namespace, or an empty slice. */
+struct slice app_of(struct slice ns);
+/* app_namespace returns the name of an application followed by a suffix. */
+struct label app_namespace(struct slice app, const char *suffix);
+/* app_database returns the namespace of a Redis database. Without an application, database 0 is
+ * `first` and database 3 is "db3". */
+struct label app_database(struct slice app, struct slice first, unsigned number);
+/* app_channel_prefix returns what precedes the names of an application's Pub/Sub channels,
+ * "@NAME:". It is empty without an application. */
+struct label app_channel_prefix(struct slice app);
+/* app_history_bytes returns the limit of the history of a Redis database with this quota, or with
+ * none. Job queues replace values so often that a day of them could fill the quota or the disk. */
+static inline uint64_t app_history_bytes(uint64_t quota)
+{
+    return quota > 0 && quota < UINT64_C(4) << 30 ? quota / 4 : UINT64_C(1) << 30;
+}
+/* app_s3_key derives the S3 access key that is valid as long as an application's token is. */
+void app_s3_key(const struct token *token, char id[APP_S3_ID_SIZE],
+                char secret[APP_S3_SECRET_SIZE]);
+/* app_s3_token returns the id of the token that such an access key id names, or 0. */
+uint64_t app_s3_token(struct slice id);
+
+/* --- the list */
 
 struct tokens;
 /* tokens_new makes an empty list; NULL without memory. */

@@ -142,3 +142,10 @@ groups:
         annotations:
           summary: "{{ $value }} certificates cannot be obtained or renewed"
           description: "`gossamer cert list` shows the error from the certificate authority."
+      - alert: GossamerBackupOld
+        expr: time() - max by (job) (gossamer_backup_verified_timestamp_seconds) > 36 * 3600
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: No backup of the last 36 hours has been verified
+          description: "`gossamer backups show` has the outcome of the last attempt."

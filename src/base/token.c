@@ -46,12 +46,23 @@ bool token_covers(const struct token *token, struct slice ns, struct slice key)
 
     if (prefix.size == 0)
         return true;
+    if (token_app(token).size > 0)
+        return slice_equal(app_of(ns), token_app(token));
     if (ns.size == 0 || !slice_has_prefix(prefix, ns))
         return false;
     if (prefix.size == ns.size)
         return true;
     return prefix.data[ns.size] == '/' &&
            slice_has_prefix(key, slice_of(prefix.data + rest, prefix.size - rest));
+}
+
+struct slice token_key_prefix(const struct token *token, struct slice ns)
+{
+    size_t skipped = ns.size + 1; /* "ns/" */
+
+    return token && token_app(token).size == 0 && token->prefix_size > skipped
+               ? slice_of(token->prefix + skipped, token->prefix_size - skipped)
+               : SLICE_NONE;
 }
 
 /* --- the list */

@@ -35,6 +35,7 @@ static const struct name_list {
     {"ID", "jobs", "/v1/jobs", "jobs", "id", "state"},
     {"ID", "trace", "/v1/debug/traces", "traces", "id", "path"},
     {"ID", "service", "/v1/services", "services", "instances", "id"},
+    {"NAME", "app", "/v1/apps", "apps", "name", NULL},
     {"NAME", "cert", "/v1/certificates", "certificates", "name", "state"},
     {"NAME", "services", "/v1/services", "services", "name", NULL},
     {"SERVICE", "route", "/v1/services", "services", "name", NULL},

@@ -8,16 +8,17 @@ static const struct help_task {
     const char *name, *commands;
     const char *topics; /* other words under which users look for it */
 } tasks[] = {
+    {"setup", "init join app login logout", "install production applications"},
     {"data", "kv crdt edit watch export conflicts resolve namespaces redis", "values"},
     {"queries", "sql index", "search"},
     {"storage", "file s3", "buckets objects upload download"},
-    {"undo", "history rollback purge backup restore", "backups versions recovery"},
+    {"undo", "history rollback purge backup backups restore", "versions recovery"},
     {"web", "site routes route cert apply", "http https tls acme proxy certificates domain"},
     {"discovery", "services service", "consul dns"},
     {"coordination", "lock locks elect cron", "leader schedule"},
-    {"access", "login logout token audit keys invite", "security auth password"},
+    {"access", "token audit keys", "security auth password"},
     {"monitoring", "status doctor health members jobs events top trace rtt ui", "debug metrics"},
-    {"machines", "join leave forget drain undrain weight rejoin config", "cluster peers upgrade"},
+    {"machines", "invite leave forget drain undrain weight rejoin config", "cluster peers upgrade"},
     {"internals", "ring overlay block unblock curl", "routing"},
     {"program", "help version completion", "shell"},
 };
@@ -86,6 +87,14 @@ static void help_overview(void)
            "https. `gossamer help --all` lists all commands and the common options.\n");
 }
 
+/* The command that lists a noun, such as `routes`, belongs to the noun's group. */
+static bool help_is_in_group(const struct cli_command *command, const char *group)
+{
+    size_t size = strlen(group);
+
+    return strncmp(command->words, group, size) == 0 && strchr(" s", command->words[size]);
+}
+
 void cli_help(const char *group, bool is_all)
 {
     const struct cli_command *command;
@@ -97,7 +106,7 @@ void cli_help(const char *group, bool is_all)
         return;
     }
     for (unsigned i = 0; (command = cli_command_at(i)); i++)
-        if (!group || strncmp(command->words, group, strlen(group)) == 0)
+        if (!group || help_is_in_group(command, group))
             help_line(command);
     if (!group) {
         printf("\naliases:");

@@ -9,7 +9,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define ADMIN_SOCKET "/run/gossamer/api.sock"
 #define LOGIN_FILE "login.json"
 #define CA_FILE "ca.crt"
 #define CA_SIZE_MAX (1u << 20)
@@ -58,11 +57,11 @@ static void login_find_local(struct cli *cli)
 {
     json_auto_t *self = NULL;
 
-    if (cli->token || access(ADMIN_SOCKET, W_OK) != 0)
+    if (cli->token || access(CLI_ADMIN_SOCKET, W_OK) != 0)
         return;
     self = cli_get_quietly(cli, "/v1/self");
     if (!self)
-        cli->addresses = "unix:" ADMIN_SOCKET;
+        cli->addresses = "unix:" CLI_ADMIN_SOCKET;
 }
 
 int cli_login_apply(struct cli *cli)
@@ -70,12 +69,23 @@ int cli_login_apply(struct cli *cli)
     cli_handler *run = cli->command->run;
     char path[PATH_MAX];
 
-    if (cli->has_address || run == cli_login || run == cli_logout || run == cli_help_show)
+    if (cli->has_address || run == cli_login || run == cli_logout || run == cli_init ||
+        run == cli_help_show)
         return CLI_DONE;
     if (login_path(path, LOGIN_FILE) && access(path, F_OK) == 0)
         return login_load(cli, path);
     login_find_local(cli);
     return CLI_DONE;
+}
+
+bool cli_local_token(char token[CLI_TOKEN_MAX])
+{
+    FILE *file = fopen(CLI_ADMIN_TOKEN, "re");
+    bool is_read = file && fscanf(file, "%255s", token) == 1;
+
+    if (file)
+        fclose(file);
+    return is_read;
 }
 
 /* --- changing it */
@@ -141,17 +151,17 @@ static int login_try(const struct cli *cli, bool may_ask)
 
 int cli_login(struct cli *cli)
 {
-    char secure[CLI_URL_MAX], path[PATH_MAX];
+    char secure[CLI_URL_MAX], path[PATH_MAX], line[CLI_TOKEN_MAX];
     const char *typed;
     int code;
 
     cli->addresses = cli->arguments[0];
     cli->addresses = cli_secure_addresses(cli, secure);
-    code = login_try(cli, !cli->token && isatty(STDIN_FILENO));
+    code = login_try(cli, !cli->token);
     if (code < 0) {
-        typed = getpass("token: ");
+        typed = isatty(STDIN_FILENO) ? getpass("token: ") : fgets(line, sizeof(line), stdin);
         cli->token = typed ? strndup(typed + strspn(typed, " \t"),
-                                     strcspn(typed + strspn(typed, " \t"), " \t\r"))
+                                     strcspn(typed + strspn(typed, " \t"), " \t\r\n"))
                            : NULL;
         code = login_try(cli, false);
     }

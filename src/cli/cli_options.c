@@ -190,8 +190,19 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
                               "add an unencrypted backup even if earlier ones may be encrypted"},
     [OPTION_KEY_FILE] = {"key-file", 0, "FILE",
                          "encrypt or decrypt the backup with the key in this file"},
+    [OPTION_HOST] = {"host", 0, "HOST",
+                     "route requests for this host to the application (repeatable)"},
+    [OPTION_QUOTA] = {"quota", 0, "SIZE", "quota of each of its namespaces, such as 10GB"},
+    [OPTION_HISTORY] = {"history", 0, "TIME",
+                        "how long earlier values are kept, or `off` (default 1d)"},
+    [OPTION_FINISH] = {"finish", 0, NULL, "revoke all credentials but the newest"},
+    [OPTION_ACME] = {"acme", 0, "EMAIL",
+                     "get certificates for routes from Let's Encrypt, and accept its terms"},
+    [OPTION_DATA_ONLY] = {"data-only", 0, NULL,
+                          "restore no tokens, S3 keys, routes, indexes or certificates"},
 };
 
+#define APP_ADDRESS_HELP "host of the peer in the printed URLs (default 127.0.0.1)"
 #define IDLE_HELP "how long a transfer may make no progress (default 30s)"
 
 /* What an option that several commands share means to each of them. A row without a command applies
@@ -200,6 +211,20 @@ static const struct {
     enum cli_option option;
     const char *command, *value, *help;
 } option_meanings[] = {
+    {OPTION_ADDRESS, "init", "IP", "address at which other peers reach this machine"},
+    {OPTION_ADDRESS, "join", "IP", "address at which other peers reach this machine"},
+    {OPTION_ADDRESS, "app add", "HOST", APP_ADDRESS_HELP},
+    {OPTION_ADDRESS, "app rotate", "HOST", APP_ADDRESS_HELP},
+    {OPTION_FORCE, "app add", NULL, "give it the existing namespaces that have its name"},
+    {OPTION_YES, "app rm", NULL, "do not prompt; required in scripts"},
+    {OPTION_WAIT, "drain", "TIME", "how long to wait until it is safe to stop (default 1m)"},
+    {OPTION_NO_WAIT, "drain", NULL, "only make /readyz fail and move the sequencers"},
+    {OPTION_NO_WAIT, "backups set", NULL, "do not wait for the first backup"},
+    {OPTION_NO_WAIT, "backups now", NULL, "do not wait for the backup"},
+    {OPTION_FORCE, "backups set", NULL, "accept an S3 key that this cluster has too"},
+    {OPTION_KEEP, "backups set", "N", "number of backups to keep (default 14)"},
+    {OPTION_KEY_FILE, "backups set", "FILE", "encrypt with this key (default: print a key)"},
+    {OPTION_NO_ENCRYPTION, "backups set", NULL, "do not encrypt; this leaves out certificates"},
     {OPTION_ALL, "help", NULL, "list all commands"},
     {OPTION_OUTPUT, "sql", "table|wide|json|ndjson|csv",
      "output format; in JSON, each row is an object"},

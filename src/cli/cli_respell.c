@@ -65,7 +65,8 @@ static void respell_replace(struct cli *cli, unsigned count, const char *words)
     while (rest) {
         const char *word = strsep(&rest, " ");
 
-        cli->is_short |= at == 1 && strcmp(word, "del") == 0 && strcmp(cli->arguments[1], word) != 0;
+        cli->is_short |=
+            at == 1 && strcmp(word, "del") == 0 && strcmp(cli->arguments[1], word) != 0;
         cli->arguments[at++] = word;
     }
     memmove(cli->arguments + at, cli->arguments + count,

@@ -19,6 +19,13 @@
 #define CLI_ADDRESSES_MAX 32     /* peers one import feeds */
 #define CLI_GIVEN_MAX 256        /* options on one command line */
 #define CLI_ADDRESS_DEFAULT "http://127.0.0.1:7480"
+/* What the package and `gossamer init` put on a machine. */
+#define CLI_ADMIN_SOCKET "/run/gossamer/api.sock"
+#define CLI_ETC "/etc/gossamer"
+#define CLI_ADMIN_TOKEN CLI_ETC "/admin.token"
+#define CLI_CA CLI_ETC "/tls/ca.crt"
+#define CLI_MACHINE_TOKEN "admin@" /* and a host name: the name of that token in the cluster */
+#define CLI_TOKEN_MAX 256          /* bytes */
 
 enum cli_option {
     OPTION_HELP,
@@ -130,6 +137,12 @@ enum cli_option {
     OPTION_NO_ENCRYPTION,
     OPTION_SINCE,
     OPTION_AT,
+    OPTION_HOST,
+    OPTION_QUOTA,
+    OPTION_HISTORY,
+    OPTION_FINISH,
+    OPTION_ACME,
+    OPTION_DATA_ONLY,
     OPTION_COUNT
 };
 typedef unsigned __int128 cli_option_set; /* one bit for each option */
@@ -175,8 +188,8 @@ struct cli {
     } given[CLI_GIVEN_MAX]; /* every occurrence of an option, for those that are repeatable */
     unsigned given_count;
     const char *addresses; /* from --addr, GOSSAMER_ADDR, the login or the default */
-    bool has_address; /* from one of the first two */
-    char respelled[32]; /* cli_respell */
+    bool has_address;      /* from one of the first two */
+    char respelled[32];    /* cli_respell */
     char *token;           /* owned; NULL: none */
     char at[32];           /* for cli_time_option */
     long timeout_ms;
@@ -235,13 +248,16 @@ int cli_manual_json(void);
 
 /* cli_respell replaces another spelling of a command, in the first arguments, by its name. */
 void cli_respell(struct cli *cli);
-/* cli_login_apply fills in the address, CA and token of the login or the local peer, unless the user
- * has named an address. */
+/* cli_login_apply fills in the address, CA and token of the login or the local peer, unless the
+ * user has named an address. */
 int cli_login_apply(struct cli *cli);
+/* cli_local_token reads this machine's admin token, if the user may. */
+bool cli_local_token(char token[CLI_TOKEN_MAX]);
 
 /* --- help (cli_help.c) */
 
-/* cli_help lists the commands of a group such as "kv". Without one, it prints the overview, or all. */
+/* cli_help lists the commands of a group such as "kv". Without one, it prints the overview, or all.
+ */
 void cli_help(const char *group, bool is_all);
 void cli_help_command(const struct cli_command *command);
 /* cli_help_topic lists the commands for a task or a word. False: there are none. */
@@ -368,6 +384,9 @@ int cli_get_cluster(const struct cli *cli, json_t **json, struct cli_reply *repl
 /* Prints a line for each job in progress, with the time that remains. */
 void cli_jobs_summary(const struct cli *cli);
 
+/* cli_reach_peers prepares a copy of `cli` for requests to other peers. On the admin socket, it
+ * gets this machine's admin token and CA, and the scheme https in place of its address. */
+void cli_reach_peers(struct cli *cli);
 /* cli_ask_peer asks the peer that serves HTTP at `http`, "" the one of --addr, without telling
  * problems; NULL: no good answer. "at" is the address that gave it. Free with json_decref. */
 json_t *cli_ask_peer(const struct cli *cli, const char *http, const char *path);
@@ -557,6 +576,8 @@ int cli_problem(const struct cli *cli, const struct cli_reply *reply);
 /* cli_unwritten tells that standard output takes no more; CLI_DONE without a word where it is a
  * pipe that nobody reads any more: `| head` is no mistake. */
 int cli_unwritten(void);
+/* cli_put_secrets precedes the output of secrets. If that is a file, other users lose access. */
+void cli_put_secrets(void);
 /* cli_put_body writes the body as it came, with a newline at the end of JSON. */
 int cli_put_body(const struct cli_reply *reply);
 /* cli_put_json writes a document on one line and drops it. */
@@ -678,7 +699,8 @@ cli_handler cli_leave, cli_rejoin, cli_drain, cli_undrain, cli_join, cli_block, 
     cli_service_scale, cli_service_load, cli_services, cli_service_remove, cli_service_drain,
     cli_service_resume, cli_service_hold, cli_service_beat, cli_service_add, cli_members,
     cli_health, cli_version, cli_ring_lookup, cli_ring_show, cli_overlay_lookup, cli_events,
-    cli_config_show, cli_status, cli_tokens_list, cli_tokens_add, cli_tokens_revoke, cli_ui;
+    cli_config_show, cli_init, cli_app_add, cli_app_list, cli_app_show, cli_app_rotate,
+    cli_app_remove, cli_status, cli_tokens_list, cli_tokens_add, cli_tokens_revoke, cli_ui;
 /* data/ */
 cli_handler cli_conflicts, cli_crdt_get, cli_crdt_incr, cli_crdt_sadd, cli_crdt_srem, cli_crdt_hset,
     cli_crdt_hdel, cli_crdt_flag, cli_crdt_set, cli_crdt_observe, cli_crdt_del, cli_edit,
@@ -692,7 +714,8 @@ cli_handler cli_file_put, cli_file_get, cli_file_ls, cli_file_rm, cli_file_sync,
 /* sql/ */
 cli_handler cli_export, cli_index_add, cli_index_list, cli_index_remove, cli_sql;
 /* transfer/ */
-cli_handler cli_backup, cli_space_convert, cli_kv_import, cli_redis_copy, cli_restore;
+cli_handler cli_backup, cli_space_convert, cli_kv_import, cli_redis_copy, cli_restore,
+    cli_plan_show, cli_plan_set, cli_plan_now, cli_plan_off, cli_plan_run;
 
 /* --- files and progress */
 

@@ -1,6 +1,8 @@
 /* cli_tell.c: results, errors and the fields of responses, as a person reads them. */
 #include "cli_room.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
 #include <errno.h>
 #include <poll.h>
 #include <stdarg.h>
@@ -76,6 +78,9 @@ static void problem_text(const struct cli *cli, const struct cli_reply *reply)
         "use --addr https://%.*s, with --ca-file if the certificate is from a private CA",
         (int)strcspn(cli->addresses + (strncmp(cli->addresses, "http://", 7) ? 0 : 7), ","),
         cli->addresses + (strncmp(cli->addresses, "http://", 7) ? 0 : 7));
+    if (!cli->has_address && access(CLI_ADMIN_SOCKET, F_OK) == 0 && !cli->token)
+        (void)snprintf(hint, sizeof(hint),
+                       "use sudo, join the group `gossamer`, or run `gossamer login`");
     (void)cli_fail(cli_exit_of_status(reply->status),
                    size && memmem(text.data, size, "TLS", 3) ? hint : NULL,
                    "the peer responded with status %ld%s%.*s", reply->status, size ? ": " : "",
@@ -178,6 +183,9 @@ int cli_problem(const struct cli *cli, const struct cli_reply *reply)
         (void)cli_put_body(reply);
     if (reply->status == 400 && consistency && strcmp(consistency, "strong") == 0)
         hint = "strong is a namespace setting: `gossamer namespaces set NS conflict=strong`";
+    if (reply->status == 403 && !hint && getenv("GOSSAMER_TOKEN") &&
+        !cli->options[OPTION_TOKEN_FILE])
+        hint = "this is the token in GOSSAMER_TOKEN";
     if (hint && strstr(hint, "--consistency") && !(cli->command->options & OPTION(CONSISTENCY)))
         hint = "run `gossamer status`";
     if (detail &&
@@ -198,6 +206,14 @@ int cli_problem(const struct cli *cli, const struct cli_reply *reply)
     if (json_is_false(json_object_get(problem, "definite")))
         fputs("note: the request may still have been applied; check before you retry\n", stderr);
     return code;
+}
+
+void cli_put_secrets(void)
+{
+    struct stat file;
+
+    if (fstat(fileno(stdout), &file) == 0 && S_ISREG(file.st_mode) && file.st_size == 0)
+        (void)fchmod(fileno(stdout), file.st_mode & (S_IRWXU | S_IRWXG));
 }
 
 int cli_out_of_memory(void)

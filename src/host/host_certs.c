@@ -13,6 +13,7 @@
 #include "certs/host_x509.h"
 #include "core/host_flow.h"
 #include "host.h"
+#include "host_authority.h"
 #include "net/host_tls.h"
 #include "os/host_secret.h"
 #include "proxy/host_proxy.h"
@@ -36,7 +37,9 @@ static void certs_on_serve(void *context, const char *name, struct slice chain, 
     struct host *host = ((struct host_certs *)context)->host;
     char detail[HOST_DETAIL_SIZE];
 
-    if (host->certs && chain.size == 0)
+    if (strcmp(name, CERT_AUTHORITY) == 0)
+        host_authority_set(host, chain, key);
+    else if (host->certs && chain.size == 0)
         host_tls_drop(host->certs, slice_text(name), false);
     else if (host->certs &&
              host_tls_put(host->certs, slice_text(name), (struct host_tls_pem){chain, key}, false,
@@ -100,7 +103,8 @@ static bool certs_is_needed(void *context)
 {
     const struct host *host = ((struct host_certs *)context)->host;
 
-    return host->certs && node_is_ordered(host->node, slice_text(CERTS_NAMESPACE));
+    return (host->certs || host->authority) &&
+           node_is_ordered(host->node, slice_text(CERTS_NAMESPACE));
 }
 
 /* --- orders */
@@ -166,6 +170,8 @@ static void certs_on_synced(struct flow *flow, const struct result *result)
     struct host_certs *driver = (struct host_certs *)flow;
 
     driver->is_syncing = false;
+    if (result)
+        host_authority_tick(driver->host);
     if (result && driver->sync.is_done && !driver->is_ordering)
         certs_perform(driver, acme_start(certs_now(driver)));
 }
@@ -180,12 +186,16 @@ static void certs_on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     (void)events;
     watcher->repeat = certs_interval_ms(certs) / 1000.;
     ev_timer_again(loop, watcher);
-    if (driver->is_syncing || host->is_stopping)
+    if (host->is_stopping)
+        return;
+    host_authority_tick(host);
+    if (driver->is_syncing)
         return;
     if (!node_is_ordered(host->node, slice_text(CERTS_NAMESPACE))) {
         if (!driver->is_ordering && node_is_ready(host->node))
             certs_perform(driver, acme_start(certs));
-    } else if (host->proxy || driver->synced_at == 0 || host->now >= driver->synced_at + IDLE_US) {
+    } else if (host->proxy || host->authority || driver->synced_at == 0 ||
+               host->now >= driver->synced_at + IDLE_US) {
         driver->is_syncing = true;
         driver->synced_at = host->now;
         certs_sync(&driver->sync, true);

@@ -218,6 +218,7 @@ static void host_on_prepare(struct ev_loop *loop, ev_prepare *watcher, int event
         host_effects_reset(host);
     else
         host->is_restless = true;
+    host_http_release(host->http);
     if (host->is_stopping) {
         bool is_left = host_proxy_leave(host->proxy);
 

@@ -16,6 +16,7 @@
 #include "hash.h"
 #include "host_absence.h"
 #include "host_audit.h"
+#include "host_authority.h"
 #include "host_members.h"
 #include "host_loop.h"
 #include "host_certs.h"
@@ -193,20 +194,32 @@ static void host_tell(struct host *host, const struct host_sockets *sockets)
 
 /* --- life */
 
+static bool host_can_serve(struct host *host)
+{
+    return node_is_ready(host->node) &&
+           (!host->has_inherited ||
+            (node_knows_services(host->node) && !node_is_isolated(host->node) &&
+             node_wall_status(host->node, host->now, host->wall_ms) == STATUS_OK));
+}
+
 /* Whoever starts what needs us waits for this. A peer that finds no others tells it all the same:
  * they may be started after it. */
 static void host_on_turn(struct ev_loop *loop, ev_prepare *watcher, int events)
 {
     struct host *host = watcher->data;
+    bool is_early;
 
     (void)events;
-    /* Until the stored tokens are read, the peer would take itself for one that needs none. */
-    host_http_hold(host->http, !node_is_booted(host->node));
     if (host->ready_at != 0 &&
-        (node_is_ready(host->node) || instant_is_due(host->ready_at, host->now))) {
+        (host_can_serve(host) || instant_is_due(host->ready_at, host->now))) {
         host_notify("READY=1");
         host->ready_at = 0;
     }
+    /* Until the stored tokens are read, the peer would take itself for one that needs none. Clients
+     * that have waited through a restart wait a little longer, rather than get an error. */
+    is_early = host->has_inherited && host->ready_at != 0;
+    host_http_hold(host->http, is_early || !node_is_booted(host->node));
+    host_proxy_hold(host->proxy, is_early);
     if (host->ready_at != 0 || !node_is_joined(host->node))
         return;
     host_reload_warn_ignored(host);
@@ -245,6 +258,8 @@ static int host_start(struct host *host, struct host_sockets *sockets, char *tok
     if (exit == HOST_EXIT_OK)
         exit = host_bind_check(host->config, token[0] != 0, &host->log);
     if (exit == HOST_EXIT_OK)
+        exit = host_authority_open(host);
+    if (exit == HOST_EXIT_OK)
         exit = host_setup_tls(host);
     if (exit == HOST_EXIT_OK)
         exit = host_setup_log(host->config, &host->log);
@@ -254,8 +269,12 @@ static int host_start(struct host *host, struct host_sockets *sockets, char *tok
         exit = HOST_EXIT_FAILURE;
     if (exit == HOST_EXIT_OK)
         exit = host_bind(sockets, host->config, &host->log);
-    if (exit == HOST_EXIT_OK)
+    if (exit == HOST_EXIT_OK) {
+        host->keeps_sockets =
+            !host_config_number(host->config, SETTING_HTTP_SHARES_PORT) && host_bind_keep(sockets);
+        host->has_inherited = sockets->has_inherited;
         exit = host_start_storage(host, &is_recovering);
+    }
     if (exit != HOST_EXIT_OK)
         return exit;
     host_setup_names(host, &host->log.peer, &machine);
@@ -287,6 +306,7 @@ static void host_end(struct host *host)
     host_otlp_close(host->otlp);
     host_flow_close(host);
     host_certs_close(host);
+    host_authority_close(host);
     host_services_close(host->services);
     host_order_close(host->order);
     host_collector_close(host->collector);

@@ -59,7 +59,8 @@ int host_setup_token(const struct host_config *config, char *token, struct host_
 static int setup_own_tls(struct host *host)
 {
     const char *cert = host_config_text(host->config, SETTING_HTTP_TLS_CERT_FILE);
-    const char *key = host_config_text(host->config, SETTING_HTTP_TLS_KEY_FILE);
+    bool is_managed = host_config_number(host->config, SETTING_HTTP_TLS_MANAGED) != 0;
+    const char *key = is_managed ? cert : host_config_text(host->config, SETTING_HTTP_TLS_KEY_FILE);
     const char *client_ca = host_config_text(host->config, SETTING_HTTP_TLS_CLIENT_CA_FILE);
     char paths[3][HOST_PATH_SIZE], detail[HOST_DETAIL_SIZE];
     const struct host_tls_paths at = {host_setup_secret(cert, paths[0]),
@@ -100,8 +101,19 @@ static int setup_proxy_tls(struct host *host)
 
 int host_setup_tls(struct host *host)
 {
-    int exit = setup_own_tls(host);
+    const char *cert = host_config_text(host->config, SETTING_HTTP_TLS_CERT_FILE);
+    bool is_managed = host_config_number(host->config, SETTING_HTTP_TLS_MANAGED) != 0;
+    int exit;
 
+    if (is_managed &&
+        (cert[0] != '/' || host_config_text(host->config, SETTING_HTTP_TLS_KEY_FILE)[0]))
+        return host_log_exit(
+            &host->log, HOST_EXIT_CONFIG,
+            "http.tls.managed needs an absolute http.tls.cert_file, which the peer "
+            "overwrites, and no http.tls.key_file");
+    if (is_managed && host_file_find(cert) == STATUS_MISSING)
+        return HOST_EXIT_OK; /* this is a check before the first start */
+    exit = setup_own_tls(host);
     if (exit != HOST_EXIT_OK || host->config->values[SETTING_PROXY_TLS_LISTEN].count == 0)
         return exit;
     return setup_proxy_tls(host);

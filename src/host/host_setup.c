@@ -356,6 +356,7 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .setting_count = SETTING_COUNT,
         .clients = host_http_clients,
         .closed = host_http_closed,
+        .disconnect = host_http_disconnect,
         .traffic = host_proxy_traffic,
         .tally = host_proxy_tally,
         .context = host,

@@ -162,7 +162,7 @@ static void node_handle(struct node *node, const struct event *event)
         node_expire(node);
         break;
     case EVENT_DRAIN:
-        node->is_draining = true;
+        node_machine_drain(node, true);
         break;
     case EVENT_STOP:
         node_sums_stop(node);

@@ -236,7 +236,7 @@ static void ask_change(struct node *node, const struct op *op, struct result *re
     else if (op->kind == OP_BLOCK)
         result->status = node_block(node, op->block.peers);
     else
-        node->is_draining = op->drain.is_enabled;
+        node_machine_drain(node, op->drain.is_enabled);
 }
 
 static void ask_pause(struct node *node, const struct op *op, ticket asker)
@@ -304,6 +304,7 @@ static const struct ask_kind {
     [OP_KEYS] = {.begin = node_keys_begin},
     [OP_INVITE] = {.begin = node_invite_make},
     [OP_TOKENS] = {.begin = node_tokens_begin, .needs_lists = true},
+    [OP_BACKUPS] = {.begin = node_backups_begin, .needs_lists = true},
     [OP_PAUSE] = {.serve = ask_pause},
     [OP_DIGEST] = {.serve = node_digest_begin},
 };

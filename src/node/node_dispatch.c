@@ -16,7 +16,8 @@
 static void (*const op_begins[OP_KINDS])(struct node *node, struct node_task *task) = {
     [OP_SNAPSHOT] = node_snapshot_begin, [OP_TOKENS] = node_tokens_begin,
     [OP_INVITE] = node_invite_make,      [OP_SCAN] = node_scan_begin,
-    [OP_RESTORE] = node_restore_begin,   [OP_LIST] = node_list_begin};
+    [OP_RESTORE] = node_restore_begin,   [OP_LIST] = node_list_begin,
+    [OP_BACKUPS] = node_backups_begin};
 
 static void op_begin(struct node *node, struct node_task *task)
 {

@@ -567,6 +567,8 @@ def deployments(c, host):
 def test_a_deploy_during_a_restore_keeps_the_restored_files(c):
     host, backup, new = "restored.example", c.folder / "site-backup", write_site(c, "new")
     old = write_site(c, "old", 20)
+    for page in old.iterdir():  # so that the backup has several blocks
+        page.write_text("old" * 10000)
     for _ in range(3):  # the order of rows in a backup depends on the random ids
         c.tool("site", "deploy", old, host)
     c.tool("backup", backup, "--ns", "sites")

@@ -292,7 +292,7 @@ def certificates(call: Checker) -> str:
         check=True, capture_output=True, text=True).stdout
     key, chain = pem[:(at := pem.index("-----BEGIN CERTIFICATE"))], pem[at:]
     call("POST /v1/certificates", {"chain": chain, "key": key})
-    call("GET /v1/certificates")
+    call("GET /v1/certificates?secrets=true")
     call("DELETE /v1/certificates/own.example")
     return chain
 
@@ -408,6 +408,7 @@ def files(call: Checker) -> None:
     call("DELETE /v1/files/bucket/a")
     call("PUT /v1/s3/keys/KEY", {"name": "app", "secret_access_key": "12345678"})
     call("GET /v1/s3/keys")
+    call("GET /v1/s3/keys?secrets=true")
     call("DELETE /v1/s3/keys/KEY")
 
 
@@ -416,6 +417,16 @@ def tokens(call: Checker) -> None:
     call.headers["Authorization"] = "Bearer " + admin["token"]
     other = call("POST /v1/tokens", {"name": "app", "scopes": ["read"], "ttl": "1h"})
     call("GET /v1/tokens")
+    call("GET /v1/tokens?secrets=true")
+    call("POST /v1/apps/store", {"quota_bytes": 1 << 30})
+    call("PUT /v1/routes/store", {"host": "store.example", "service": "store"})
+    for request in ("POST /v1/apps/store/rotate", "POST /v1/apps/store/rotate?finish=true",
+                    "GET /v1/apps", "GET /v1/apps/store", "DELETE /v1/apps/store?confirm=store"):
+        call(request)
+    call("PUT /v1/backups/plan", {"destination": "/b", "key": "0" * 64, "environment": {}})
+    call("PUT /v1/backups/verified", {"time": "2026-01-01T00:00:00Z"})
+    call("GET /v1/backups?secrets=true")
+    call("DELETE /v1/backups/plan")
     call("DELETE /v1/tokens/" + other["id"])
     call("PUT /v1/namespaces/signed", {"conflict": "strong", "history": "1h"})
     call("POST /v1/crdt/signed/n", {"counter": {"add": 1}})

@@ -73,3 +73,9 @@ CHECK_STEPS += snapshots
 .PHONY: snapshots
 snapshots: $(BUILD)/gossamerd $(TESTED)/gossamer ## backups during bank transfers and faults; BACKUPS=100 takes more
 	@BUILD=$(BUILD) TOOL=$(TESTED)/gossamer python3 -B tests/clients/snapshots.py
+
+CHECK_STEPS += apps
+
+.PHONY: apps
+apps: $(TESTED_PROGRAMS) ## applications, managed certificates, daily backups and drains, with three peers
+	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/apps.py

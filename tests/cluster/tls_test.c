@@ -386,10 +386,11 @@ TEST(test_http2_can_be_switched_off)
     limits[0] = "http.http2=false";
     start(NULL);
     cluster_await(trusts_served, "first", 20, "the peer serves with TLS");
-    assert_int_equal(shell("test $(curl -so /dev/null --cacert $CA -w %{http_version} $URL/livez) = 1.1; "
-                           "! curl -sf --no-alpn --http2-prior-knowledge --cacert $CA $URL/livez -w "
-                           "%{http_version} | grep -x 2"),
-                     0);
+    assert_int_equal(
+        shell("test $(curl -so /dev/null --cacert $CA -w %{http_version} $URL/livez) = 1.1; "
+              "! curl -sf --no-alpn --http2-prior-knowledge --cacert $CA $URL/livez -w "
+              "%{http_version} | grep -x 2"),
+        0);
     assert_int_equal(peer_stop(peer), 0);
     limits[0] = limit;
     start(NULL);

@@ -97,7 +97,8 @@ TEST(test_H5_a_token_from_its_making_to_its_end)
     assert_int_equal(ask(&peers[2], &app, "PUT", "/v1/kv/app/b", "v").status, 403);
     assert_int_equal(ask(&peers[2], &app, "GET", "/v1/kv/apple/a/1", NULL).status, 403);
     assert_int_equal(ask(&peers[2], &app, "GET", "/v1/tokens", NULL).status, 403);
-    assert_int_equal(ask(&peers[2], &app, "PUT", "/v1/routes/a", "{\"service\":\"a\"}").status, 403);
+    assert_int_equal(ask(&peers[2], &app, "PUT", "/v1/routes/a", "{\"service\":\"a\"}").status,
+                     403);
     assert_int_equal(ask(&peers[2], NULL, "GET", MINE, NULL).status, 401);
 
     peer_kill(&peers[0]); /* its disk says that the token lives */

@@ -176,3 +176,15 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 170m
         exp_samples: [{labels: '{alertname="GossamerCertificateOrdersFailing"}', value: 1}]
+  - name: GossamerBackupOld
+    interval: 5m
+    input_series:
+      - {series: 'gossamer_backup_verified_timestamp_seconds{job="gossamer",instance="n1"}', values: 0x600}
+      - {series: 'gossamer_backup_verified_timestamp_seconds{job="gossamer",instance="n2"}', values: 7200x600}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 38h
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 40h
+        exp_samples: [{labels: '{alertname="GossamerBackupOld"}', value: 1}]

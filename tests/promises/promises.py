@@ -135,7 +135,8 @@ def words_of(line: str) -> str:
 def helped(program: Path, *command: str) -> Iterator[str]:
     """Commands and options that a program's help names, `command` before each option."""
     whole = ["--all"] if program.name == "gossamer" and not command else []
-    text = subprocess.run([program, *command, "--help", *whole], capture_output=True, text=True).stdout
+    text = subprocess.run([program, *command, "--help", *whole], capture_output=True,
+                          text=True).stdout
     for line in text.splitlines():
         if option := re.match(r"  (?:-\w, )?(--[a-z-]+)", line):
             yield " ".join([*command, option[1]])

@@ -10,7 +10,7 @@ from doors import Violation, circles, module_folder
 FOLDER_FILES_MAX = 40
 TYPE_NEUTRAL = ("src/node/paxos/", "src/node/txn/", "src/node/chunk/")
 # Every other folder of the edge holds a protocol, so a new one is checked without being listed.
-EDGE_SHARED = ("conn", "http", "text")
+EDGE_SHARED = ("admin", "conn", "http", "text")
 # For each file, the files of the project that it includes, with the line of the directive.
 Includes = dict[str, dict[str, int]]
 

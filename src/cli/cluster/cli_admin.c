@@ -1,10 +1,6 @@
 /* cli_admin.c: commands that change the peer, and the raw request. */
 #include "cli_room.h"
 
-#define JOINING                                                                                    \
-    "not joined yet: the peer is contacting the cluster in the background; `gossamer members` "    \
-    "shows whether it succeeds"
-
 /* Sends a change and prints `done`. JSON output has the fixed word that scripts expect. */
 static int admin_change(struct cli *cli, const struct cli_request *request, const char *done)
 {
@@ -58,37 +54,6 @@ int cli_rejoin(struct cli *cli)
     struct cli_request request = {.method = "POST", .path = "/v1/self/rejoin"};
 
     return cli_change(cli, &request, "rejoining; see `gossamer members`");
-}
-
-int cli_drain(struct cli *cli)
-{
-    struct cli_request request = {.method = "POST", .path = "/v1/self/drain"};
-
-    return cli_warn_of_shared_port(
-        cli, cli_change(cli, &request,
-                        "draining: /readyz now returns 503, so that clients use other peers"));
-}
-
-int cli_undrain(struct cli *cli)
-{
-    struct cli_request request = {.method = "DELETE", .path = "/v1/self/drain"};
-
-    return cli_warn_of_shared_port(
-        cli, admin_change(cli, &request,
-                          "no longer draining: /readyz returns 200 if the peer is ready"));
-}
-
-int cli_join(struct cli *cli)
-{
-    struct cli_request request = {.method = "POST", .path = "/v1/cluster/join"};
-    json_t *seeds;
-
-    if (strncmp(cli->arguments[0], "gossamer_", 9) == 0 && cli->argument_count == 1)
-        return admin_list(cli, &request, "token", json_string(cli->arguments[0]), JOINING);
-    seeds = json_array();
-    for (unsigned i = 0; i < cli->argument_count; i++)
-        json_array_append_new(seeds, json_string(cli->arguments[i]));
-    return admin_list(cli, &request, "seeds", seeds, JOINING);
 }
 
 int cli_block(struct cli *cli)

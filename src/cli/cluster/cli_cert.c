@@ -140,7 +140,7 @@ int cli_cert_remove(struct cli *cli)
     for (size_t i = 0; i < size && size <= CERT_NAME_MAX; i++)
         name[i] = (char)tolower((uint8_t)given[i]);
     if (!name[0] || name[0] == '.' ||
-        name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-_.*")])
+        name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-_.*@")])
         return cli_fail(CLI_USAGE, "`gossamer cert list` shows the names",
                         "\"%.300s\" is not a DNS name", given);
     snprintf(path, sizeof path, CERT_PATH "/%s", name);

@@ -100,6 +100,22 @@ static void doctor_keys(const struct doctor *doctor, const json_t *cluster)
                     "%lld %s conflicting values", (long long)split, have(split));
 }
 
+static void doctor_upkeep(const struct doctor *doctor, const json_t *cluster)
+{
+    bool has_plan = cli_is_true(json_object_get(cluster, "backup"), "daily");
+    json_auto_t *backups = has_plan ? cli_get_quietly(doctor->cli, "/v1/backups") : NULL;
+    json_auto_t *self = cli_get_quietly(doctor->cli, "/v1/self");
+    const json_t *attempt = json_object_get(backups, "attempt");
+
+    if (cli_has_text(attempt, "state", "failed"))
+        doctor_find(doctor, "warning", "remove the cause, and run `gossamer backups now`",
+                    "the last backup failed on %s: %s", CLI_TEXT(attempt, "peer"),
+                    CLI_TEXT(attempt, "error"));
+    if (cli_integer(cluster, "others_draining") > 0 || cli_has_text(self, "state", "draining"))
+        doctor_find(doctor, "warning", "after the maintenance, run `gossamer undrain` there",
+                    "a peer is drained");
+}
+
 static int doctor_cluster(const struct doctor *doctor)
 {
     json_auto_t *cluster = NULL;
@@ -108,6 +124,7 @@ static int doctor_cluster(const struct doctor *doctor)
     size_t at;
 
     doctor_keys(doctor, cluster);
+    doctor_upkeep(doctor, cluster);
     json_array_foreach (json_object_get(cluster, "warnings"), at, warning) {
         const char *kind = cli_string(warning, "code");
         const char *next = cli_string(warning, "next");
@@ -188,6 +205,7 @@ static void doctor_peers(const struct doctor *doctor)
         struct cli asked = *doctor->cli;
         cli_reply_auto reply = {0};
 
+        cli_reach_peers(&asked);
         asked.addresses = cli_string(peer, "at");
         if (cli_ask(&asked, &request, &reply) == CLI_DONE && reply.status == 200 &&
             buffer_append(&reply.body, "", 1))

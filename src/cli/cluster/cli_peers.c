@@ -4,6 +4,7 @@
 #include "cli_room.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 #define SHARED_PORT_TRIES 24u /* per peer, because each connection reaches a random one */
 
@@ -31,15 +32,29 @@ json_t *cli_by_name(json_t *rows, const char *member)
     return rows;
 }
 
+void cli_reach_peers(struct cli *cli)
+{
+    static char token[CLI_TOKEN_MAX];
+
+    if (strcmp(cli->addresses, "unix:" CLI_ADMIN_SOCKET) != 0 || cli->token ||
+        cli->options[OPTION_CA_FILE] || access(CLI_CA, R_OK) != 0 || !cli_local_token(token))
+        return;
+    cli->token = token;
+    cli->options[OPTION_CA_FILE] = CLI_CA;
+    cli->addresses = "https://";
+}
+
 json_t *cli_ask_peer(const struct cli *cli, const char *http, const char *path)
 {
     struct cli asked = *cli;
     char address[160], secure[CLI_URL_MAX];
     json_t *json = NULL;
 
+    if (http[0])
+        cli_reach_peers(&asked);
     /* Without a scheme, --ca-file decides whether TLS is used, as it does for --addr. */
     snprintf(address, sizeof(address), "%s%s",
-             strncmp(cli->addresses, "https://", 8) == 0  ? "https://"
+             strncmp(asked.addresses, "https://", 8) == 0 ? "https://"
              : strncmp(cli->addresses, "http://", 7) == 0 ? "http://"
                                                           : "",
              http);

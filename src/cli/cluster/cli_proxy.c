@@ -5,6 +5,8 @@
 #include <ctype.h>
 #include <stdlib.h>
 
+#include "catalog.h"
+
 #define COLUMNS_USUAL 8u /* of routes; the others are for -o wide */
 
 /* Adds the member "options" to each route: the names of its options, such as "https,compress". */
@@ -290,7 +292,8 @@ static void route_warn(const struct cli *cli)
                 "warning: * in a path is not a wildcard; `--path /api` already matches /api/x\n");
     if (cli->options[OPTION_KEY] && (!policy || strcmp(policy, "key") != 0))
         fprintf(stderr, "warning: --key has no effect without `--policy key`\n");
-    if (cli->options[OPTION_REDIRECT] || cli_service_path(service, url) != CLI_DONE ||
+    if (cli->options[OPTION_REDIRECT] || strcmp(service, S3_SERVICE) == 0 ||
+        cli_service_path(service, url) != CLI_DONE ||
         cli_get_optional(cli, url, CLI_ANY_STATUS, &json) != CLI_DONE)
         return;
     instances = json_object_get(json, "instances");

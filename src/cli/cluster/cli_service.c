@@ -230,7 +230,7 @@ static int service_drained(const struct cli *cli)
     json_t *member;
     char names[200] = "", room[32];
     size_t at, size = 0;
-    int code = cli_get_json(cli, "/v1/members", &json, NULL);
+    int code = cli_get_optional(cli, "/v1/members", 403, &json); /* not for an application */
 
     json_array_foreach (json_object_get(json, "members"), at, member) {
         const char *state = cli_text(member, "state", room);

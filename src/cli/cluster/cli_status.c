@@ -151,6 +151,18 @@ static void status_numbers(const json_t *json)
                   CLI_TEXT(scrub, "quarantined"));
 }
 
+static void status_backup(const json_t *backup)
+{
+    long long age_s = cli_integer(backup, "age_s");
+    const char *plan = cli_is_true(backup, "daily") ? "" : "; daily backups are off";
+
+    if (cli_string(backup, "verified"))
+        cli_print("backup      the last verified one is %lld h %lld min old%s\n", age_s / 3600,
+                  age_s / 60 % 60, plan);
+    else if (backup)
+        cli_print("backup      none has been verified%s\n", plan);
+}
+
 /* Who is dead or given up: that peer's share is missing until somebody takes it over. */
 static void status_away(const json_t *json)
 {
@@ -245,6 +257,7 @@ int cli_status(struct cli *cli)
         json_auto_t *certificates = cli_cert_warnings(cli);
 
         status_numbers(json);
+        status_backup(json_object_get(json, "backup"));
         status_away(json);
         status_seeds(cli, json);
         cli_jobs_summary(cli);

@@ -4,11 +4,9 @@
 
 #include <string.h>
 
-static const struct cli_column token_columns[] = {{"ID", "id", false},
-                                                  {"NAME", "name", false},
-                                                  {"SCOPES", "scopes", false},
-                                                  {"PREFIX", "prefix", false},
-                                                  {"EXPIRES", "expires", false}};
+static const struct cli_column token_columns[] = {
+    {"ID", "id", false},         {"NAME", "name", false},       {"SCOPES", "scopes", false},
+    {"PREFIX", "prefix", false}, {"EXPIRES", "expires", false}, {"CREATED", "created", false}};
 
 int cli_tokens_list(struct cli *cli)
 {
@@ -85,7 +83,8 @@ int cli_tokens_add(struct cli *cli)
                 cli_string(json, "id"));
         token_note_namesakes(cli, json);
         if (cli->argument_count == 2 && strstr(cli->arguments[1], "write"))
-            fputs("note: this token can also change the proxy's routes; one with a prefix cannot\n", stderr);
+            fputs("note: this token can also change the proxy's routes; one with a prefix cannot\n",
+                  stderr);
     }
     return code;
 }

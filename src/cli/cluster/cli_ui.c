@@ -26,8 +26,20 @@ static void ui_open(const char *url)
 int cli_ui(struct cli *cli)
 {
     struct cli_peer peers[CLI_ADDRESSES_MAX];
+    static char address[300];
+    struct cli remote = *cli;
     char url[300];
 
+    cli_reach_peers(&remote);
+    if (remote.token != cli->token) { /* `gossamer init` has set up this machine */
+        json_auto_t *self = cli_get_quietly(cli, "/v1/self");
+        const json_t *own = json_object_get(self, "addresses");
+        const char *mesh = CLI_TEXT(own, "advertised"), *port = strrchr(mesh, ':');
+
+        snprintf(address, sizeof(address), "https://%.*s:%s", port ? (int)(port - mesh) : 0, mesh,
+                 CLI_TEXT(own, "http_port"));
+        cli->addresses = port ? address : cli->addresses;
+    }
     if (cli_peers_parse(cli->addresses, peers) == 0)
         return CLI_USAGE;
     if (peers[0].socket[0])

@@ -165,7 +165,7 @@ static int ls_visit(void *context, json_t *page)
     return code;
 }
 
-/* As for S3, every strong namespace is a bucket. Those of Gossamer itself begin with `_`. */
+/* An older peer does not report which strong namespaces have another use. */
 static int ls_buckets(const struct cli *cli)
 {
     json_auto_t *json = NULL, *buckets = json_array();
@@ -177,7 +177,8 @@ static int ls_buckets(const struct cli *cli)
         return cli_fail(CLI_USAGE, cli->command->example, "--recursive and --at need a bucket");
     code = cli_get_json(cli, "/v1/namespaces", &json, NULL);
     json_array_foreach (json_object_get(json, "namespaces"), at, space)
-        if (cli_has_text(space, "conflict", "strong") && CLI_TEXT(space, "namespace")[0] != '_')
+        if (cli_has_text(space, "conflict", "strong") && CLI_TEXT(space, "namespace")[0] != '_' &&
+            !json_is_false(json_object_get(space, "bucket")))
             (void)json_array_append(buckets, json_object_get(space, "namespace"));
     if (code != CLI_DONE || cli->is_json)
         return code == CLI_DONE ? cli_put_json(json_pack("{s:O}", "buckets", buckets)) : code;

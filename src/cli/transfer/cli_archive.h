@@ -1,6 +1,6 @@
 /* cli_archive.h: the file a backup is kept in. Drawn in proto/archive.md.
  *
- *   preface | HEADER block | [SETTINGS block |] ROWS block ... | END block
+ *   preface | HEADER block | [SETTINGS block |] [METADATA block ... |] ROWS block ... | END block
  *
  * A block names its sizes, is compressed with zstd, and carries a check that is keyed with the
  * check of the block before it: what is damaged, left out, moved or cut off does not fit any more.
@@ -32,6 +32,7 @@ enum archive_kind {
     ARCHIVE_SCAN_END = 5,
     ARCHIVE_PARENT = 6,
     ARCHIVE_EDITS = 7,
+    ARCHIVE_METADATA = 8,
 };
 
 struct archive_totals {

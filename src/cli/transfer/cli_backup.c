@@ -299,6 +299,9 @@ static int backup_options(struct backup *backup)
     unsigned long *length = &backup->plan.length_max;
     bool adds = keep || options[OPTION_INCREMENTAL];
 
+    if (strcmp(path, "now") == 0 || strcmp(path, "show") == 0 || strcmp(path, "off") == 0)
+        return cli_fail(CLI_USAGE, "for a file with this name, put ./ before it",
+                        "did you mean the command \"backups %s\"?", path);
     *length = options[OPTION_INCREMENTAL] ? FULL_EVERY : 1;
     backup->has_destination = destination_is_path(path);
     if (adds + !!options[OPTION_VERIFY] + !!options[OPTION_LIST] > 1)
@@ -341,6 +344,8 @@ static int backup_write(struct backup *backup)
     may_be_empty = !cli->options[OPTION_NS] || writer->archive.at > size; /* it has settings */
     if (code == CLI_DONE && !may_be_empty && cli_census_is_empty(cli, cli->options[OPTION_NS]))
         code = backup_nothing(cli);
+    if (code == CLI_DONE && !cli->options[OPTION_NS])
+        code = cli_metadata_put(cli, &writer->archive);
     if (code == CLI_DONE)
         code = backup_rows(backup);
     cli_snapshot_close(&backup->snapshot);

@@ -162,4 +162,22 @@ int cli_settings_set(const struct cli *cli, const json_t *wanted, const char *ns
  * NULL. They are not reset, because they may have been created since. Returns an exit code. */
 int cli_settings_warn_unsaved(const struct cli *cli, const json_t *saved, const char *ns);
 
+/* --- indexes, routes, credentials and certificates (cli_metadata.c). An int is an exit code. */
+
+/* cli_metadata_put adds them to a new archive. */
+int cli_metadata_put(const struct cli *cli, struct archive *archive);
+/* cli_metadata_note adds the lists of a METADATA block to the object `saved`. */
+void cli_metadata_note(json_t *saved, struct slice block);
+/* cli_metadata_restore applies those lists, unless the archive's `header` names this cluster. */
+int cli_metadata_restore(const struct cli *cli, const json_t *header, const json_t *saved);
+
+/* --- daily backups (cli_plan.c, cli_plan_agent.c). `state` is the body of GET /v1/backups. */
+
+/* cli_plan_is_due returns whether an agent should start a backup. */
+bool cli_plan_is_due(const json_t *state);
+/* cli_plan_is_served returns whether an attempt began after the plan and the request. */
+bool cli_plan_is_served(const json_t *state, const json_t *attempt);
+/* cli_plan_report_verified notifies the archive's cluster, if that is the one at hand. */
+void cli_plan_report_verified(const struct cli *cli, const struct cli_backup_source *source);
+
 #endif

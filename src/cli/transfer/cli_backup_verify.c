@@ -140,6 +140,8 @@ int cli_backup_verify(const struct cli *cli)
             cli_fail(CLI_PARTIAL, "all other data in it can be restored", "%u %s incomplete in %s",
                      incomplete, incomplete == 1 ? "file is" : "files are", source.path);
     backup_restore_close(&survey.restore);
+    if (code == CLI_DONE)
+        cli_plan_report_verified(cli, &source);
     snapshot = cli_string(source.header, "snapshot");
     if (code == CLI_DONE && cli->is_json)
         code = cli_put_json(json_pack(

@@ -20,6 +20,7 @@ struct restore {
     struct cli_listeners listeners;
     bool has_listeners; /* they have been opened */
     json_t *kept_keys;
+    json_t *metadata; /* the lists of the METADATA blocks */
 };
 
 /* --- selecting rows */
@@ -95,6 +96,8 @@ static void restore_survey(void *context, enum archive_kind kind, struct slice b
     restore->flow.base.now_ms = cli_cluster_ms();
     if (kind == ARCHIVE_SETTINGS)
         restore_survey_settings(restore, bytes);
+    if (kind == ARCHIVE_METADATA)
+        cli_metadata_note(restore->metadata, bytes);
     if (kind != ARCHIVE_ROWS)
         return;
     cli_census_note(restore->namespaces, bytes);
@@ -343,6 +346,16 @@ static int restore_report(struct restore *restore)
     return code;
 }
 
+/* Incomplete files do not keep the service from coming back. */
+static int restore_conclude(struct restore *restore)
+{
+    int code = restore_report(restore), more = CLI_DONE;
+
+    if (!restore->ns[0] && !restore->cli->options[OPTION_DATA_ONLY])
+        more = cli_metadata_restore(restore->cli, restore->source.header, restore->metadata);
+    return code == CLI_DONE ? more : code;
+}
+
 int cli_restore(struct cli *cli)
 {
     struct restore restore = {.cli = cli,
@@ -352,6 +365,7 @@ int cli_restore(struct cli *cli)
                               .seeded.sketches.max = ARCHIVE_BLOCK_MAX,
                               .listeners.cli = cli,
                               .namespaces = json_object(),
+                              .metadata = json_object(),
                               .kept_keys = json_array()};
     struct chain_reader chain = {0};
     int code;
@@ -373,12 +387,13 @@ int cli_restore(struct cli *cli)
         fprintf(stderr, "note: %llu rows were restored; it is safe to run the restore again\n",
                 (unsigned long long)restore.flow.rows);
     if (code == CLI_DONE)
-        code = restore_report(&restore);
+        code = restore_conclude(&restore);
     if (restore.flow.rows > restore.flow.unchanged)
         cli_seeded_report(&restore.seeded, cli, restore.source.header);
     json_decref(restore.source.header);
     buffer_close(&restore.seeded.sketches);
     json_decref(restore.kept_keys);
+    json_decref(restore.metadata);
     backup_restore_close(&restore.flow);
     json_decref(restore.namespaces);
     chain_close(&chain);

@@ -71,6 +71,7 @@ static bool add_written(struct flow *base, const struct result *result)
     (void)snprintf(key, sizeof key, KEY_NAME "%s", add->facts.names[add->added++]);
     certs_op(&add->base, add_written, OP_PUT, key);
     base->op.kv.body = slice_text(add->base.text);
+    base->op.condition = add->mode == CERT_ADD_FIRST_AUTHORITY ? CONDITION_ABSENT : 0;
     return true;
 }
 
@@ -103,6 +104,14 @@ const char *certs_add(struct certs_add *add, struct slice chain, struct slice ke
         return "the chain contains a private key, which would be stored without encryption";
     if ((error = certs->config.crypto.inspect(chain, key, &add->facts)))
         return error;
+    if (add->mode != CERT_ADD_NAMES) {
+        if (!add->facts.is_authority)
+            return "the certificate is not that of a certificate authority";
+        add->facts.name_count = 1;
+        (void)snprintf(add->facts.names[0], sizeof add->facts.names[0], CERT_AUTHORITY);
+    }
+    if (add->facts.name_count == 0)
+        return "the certificate has no DNS name in subjectAltName";
     if (add->facts.not_after_ms <= certs->wall_ms)
         return "the certificate has expired";
     if (add->facts.not_before_ms > certs->wall_ms + 60000)

@@ -349,7 +349,9 @@ static struct cert_view mirror_view(struct certs *certs, const struct cert_entry
                              .not_before_ms = cert_number(record, "not_before"),
                              .not_after_ms = cert_number(record, "not_after"),
                              .next_attempt_ms = cert_number(record, "next_attempt"),
-                             .failures = (uint32_t)cert_number(record, "failures")};
+                             .failures = (uint32_t)cert_number(record, "failures"),
+                             .chain = cert_text(record, "chain"),
+                             .sealed_key = cert_text(record, "key")};
 
     if (view.state != CERT_PENDING && entry->served != mirror_hash(cert_text(record, "chain")))
         view.error = "this peer cannot decrypt the private key";
@@ -372,6 +374,17 @@ static struct cert_view mirror_view(struct certs *certs, const struct cert_entry
                          : "the authority is unavailable, so this peer has paused all orders";
     }
     return view;
+}
+
+json_t *certs_export_key(const struct certs *certs, const struct cert_view *view)
+{
+    struct buffer key = {0};
+    json_t *text = certs_open(certs, view->sealed_key, &key)
+                       ? json_stringn((const char *)key.data, key.size)
+                       : NULL;
+
+    certs_wipe(&key);
+    return text;
 }
 
 void certs_each(struct certs *certs, void (*visit)(void *context, const struct cert_view *view),

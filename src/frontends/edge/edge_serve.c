@@ -306,6 +306,8 @@ static enum edge_step serve_request(struct edge_conn *conn, size_t head_size)
               (verdict != VERDICT_OP && has_body && head->seen[EDGE_FIELD_EXPECT]);
     call.slot->is_last = is_last;
     http_conn(conn)->token = call.token ? token_id(call.token) : 0;
+    conn->app_token =
+        token_app(call.token).size > 0 && !call.token->is_revoked ? http_conn(conn)->token : 0;
     conn->deleted_keys = 0;
     conn->writer = call.token ? token_writer(call.token) : 0;
     serve_drop_chunked(conn);

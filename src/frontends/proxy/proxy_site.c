@@ -27,6 +27,13 @@ bool proxy_site_rewrite(const struct proxy *proxy, struct proxy_head *head, stru
     return true;
 }
 
+bool proxy_is_for_s3(const struct proxy *proxy, struct proxy_head *head)
+{
+    const struct proxy_route *found = proxy_route_of(proxy, head);
+
+    return found && slice_equal(found->route.service, slice_text(S3_SERVICE));
+}
+
 struct proxy_terms proxy_site_terms(unsigned status)
 {
     return (struct proxy_terms){.is_kept = status == 200 || status == 301 || status == 404,

@@ -171,6 +171,68 @@ bool host_x509_challenge(const char *name, const uint8_t digest[CERT_DIGEST_SIZE
     return x509_take(out, is_written, chain);
 }
 
+/* --- issuing */
+
+static bool x509_extend(X509 *certificate, X509 *issuer, int nid, const char *value)
+{
+    X509V3_CTX context;
+    X509_EXTENSION *extension;
+    bool is_added;
+
+    X509V3_set_ctx(&context, issuer, certificate, NULL, NULL, 0);
+    extension = X509V3_EXT_conf_nid(NULL, &context, nid, value);
+    is_added = extension && X509_add_ext(certificate, extension, -1);
+    X509_EXTENSION_free(extension);
+    return is_added;
+}
+
+/* Strict verifiers, such as Python's, require all of these extensions. */
+static bool x509_fill(X509 *certificate, X509 *issuer, const struct host_x509_order *order)
+{
+    uint64_t serial;
+
+    host_random(&serial, sizeof serial);
+    return X509_set_version(certificate, X509_VERSION_3) &&
+           ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), serial >> 1 | 1) &&
+           ASN1_TIME_set(X509_getm_notBefore(certificate), (time_t)(order->from_ms / 1000)) &&
+           ASN1_TIME_set(X509_getm_notAfter(certificate), (time_t)(order->until_ms / 1000)) &&
+           X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_ASC,
+                                      (const uint8_t *)order->subject, -1, -1, 0) &&
+           X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) &&
+           x509_extend(certificate, issuer, NID_subject_key_identifier, "hash") &&
+           x509_extend(certificate, issuer, NID_authority_key_identifier, "keyid") &&
+           x509_extend(certificate, issuer, NID_basic_constraints,
+                       order->names ? "critical,CA:FALSE" : "critical,CA:TRUE,pathlen:0") &&
+           x509_extend(certificate, issuer, NID_key_usage,
+                       order->names ? "critical,digitalSignature" : "critical,keyCertSign") &&
+           (!order->names ||
+            (x509_extend(certificate, issuer, NID_ext_key_usage, "serverAuth") &&
+             x509_extend(certificate, issuer, NID_subject_alt_name, order->names)));
+}
+
+bool host_x509_issue(const struct host_x509_order *order, struct buffer *chain, struct buffer *pem)
+{
+    bool has_issuer = order->issuer.size > 0;
+    BIO *in = x509_reader(order->issuer), *out = BIO_new(BIO_s_mem());
+    X509 *certificate = X509_new();
+    X509 *issuer = has_issuer && in ? PEM_read_bio_X509(in, NULL, NULL, (char[]){""}) : NULL;
+    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
+    EVP_PKEY *signer = has_issuer ? x509_read_key(order->issuer_key) : NULL;
+    bool is_written = out && certificate && key && (!has_issuer || (issuer && signer)) &&
+                      X509_set_pubkey(certificate, key) &&
+                      x509_fill(certificate, has_issuer ? issuer : certificate, order) &&
+                      X509_sign(certificate, has_issuer ? signer : key, EVP_sha256()) > 0 &&
+                      PEM_write_bio_X509(out, certificate) && x509_write_key(key, pem);
+
+    EVP_PKEY_free(signer);
+    EVP_PKEY_free(key);
+    X509_free(issuer);
+    X509_free(certificate);
+    BIO_free(in);
+    ERR_clear_error();
+    return x509_take(out, is_written, chain);
+}
+
 /* --- inspecting */
 
 static uint64_t x509_time_ms(const ASN1_TIME *time)
@@ -225,6 +287,7 @@ static const char *x509_describe(X509 *leaf, struct cert_facts *facts)
     if (X509_NAME_get_text_by_NID(issuer, NID_commonName, facts->issuer, sizeof facts->issuer) < 0)
         facts->issuer[0] = 0;
     x509_identify(leaf, facts);
+    facts->is_authority = X509_check_ca(leaf) == 1;
     facts->name_count = 0;
     for (int i = 0; i < sk_GENERAL_NAME_num(names) && !error; i++) {
         const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
@@ -236,8 +299,9 @@ static const char *x509_describe(X509 *leaf, struct cert_facts *facts)
             error = "the certificate has a name that is not a DNS name";
     }
     GENERAL_NAMES_free(names);
-    return error || facts->name_count > 0 ? error
-                                          : "the certificate has no DNS name in subjectAltName";
+    return error || facts->name_count > 0 || facts->is_authority
+               ? error
+               : "the certificate has no DNS name in subjectAltName";
 }
 
 /* Reads the certificates that follow the first. Returns NULL, or what is wrong with the chain. */

@@ -11,4 +11,14 @@ extern const struct certs_crypto HOST_X509;
 bool host_x509_challenge(const char *name, const uint8_t digest[CERT_DIGEST_SIZE],
                          struct buffer *chain, struct buffer *key);
 
+/* A certificate to issue. */
+struct host_x509_order {
+    const char *subject;
+    const char *names; /* as in "DNS:a.example,IP:10.0.0.1"; NULL: it is an authority */
+    uint64_t from_ms, until_ms;
+    struct slice issuer, issuer_key; /* PEM; empty: it signs itself */
+};
+/* host_x509_issue appends a certificate and its new key as PEM. False: it has failed. */
+bool host_x509_issue(const struct host_x509_order *order, struct buffer *chain, struct buffer *key);
+
 #endif

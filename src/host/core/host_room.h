@@ -39,6 +39,7 @@ struct host_http;
 struct host_dns;
 struct host_proxy;
 struct host_resolve;
+struct host_authority;
 struct host_certs;
 struct host_checks;
 struct host_flow;
@@ -86,12 +87,15 @@ struct host {
     struct files_config files;
     struct host_collector *collector;
     struct host_certs *certs_driver;
-    struct certs *certificates; /* of that driver */
-    ev_timer audit;             /* until the next attempt to store audit entries */
-    bool is_auditing;           /* that timer or an attempt is running; a stop waits for it */
-    struct host_order *order;   /* NULL: namespaces of Redis clients stay as they are */
-    struct host_scale *scale;   /* NULL: nobody is to be called */
-    struct host_otlp *otlp;     /* NULL: nobody collects traces */
+    struct certs *certificates;       /* of that driver */
+    struct host_authority *authority; /* NULL without http.tls.managed */
+    bool keeps_sockets;       /* systemd holds the clients' listening sockets across a restart */
+    bool has_inherited;       /* and has passed them on, so clients may be waiting there */
+    ev_timer audit;           /* until the next attempt to store audit entries */
+    bool is_auditing;         /* that timer or an attempt is running; a stop waits for it */
+    struct host_order *order; /* NULL: namespaces of Redis clients stay as they are */
+    struct host_scale *scale; /* NULL: nobody is to be called */
+    struct host_otlp *otlp;   /* NULL: nobody collects traces */
     /* the loop */
     struct ev_loop *loop;
     ev_prepare prepare, ready; /* the second until a supervisor knows that the peer serves */

@@ -8,6 +8,7 @@
 #include "dns.h"
 #include "ensure.h"
 #include "hash.h"
+#include "host_keep.h"
 #include "host_socket.h"
 #include "os/host_file.h"
 
@@ -275,7 +276,7 @@ static int host_bind_proxy(struct host_sockets *sockets, const struct host_confi
     for (unsigned i = 0; i < listen->count; i++) {
         const struct address address = host_bind_endpoint(listen, i).address;
         unsigned at = sockets->proxy_count;
-        int fd = host_socket_open_as(&address, SOCK_STREAM, is_shared, &sockets->proxy[at]);
+        int fd = host_keep_open(&address, is_shared, &sockets->proxy[at], &sockets->has_inherited);
 
         if (fd < 0)
             return host_bind_fail(sockets, log, host_setting(id)->key, listen->items[i]);
@@ -335,8 +336,8 @@ static int host_bind_clients(struct host_sockets *sockets, const struct host_con
         errno = EMFILE;
         if (i < HOST_BIND_MAX)
             fd = is_unix ? host_socket_open_path(endpoint.path)
-                         : host_socket_open_as(&endpoint.address, SOCK_STREAM, is_shared,
-                                               &endpoint.address);
+                         : host_keep_open(&endpoint.address, is_shared, &endpoint.address,
+                                          &sockets->has_inherited);
         if (fd < 0 && is_unix && errno == EADDRINUSE && is_shared)
             continue; /* a path is one peer's: it was there first */
         if (fd < 0)
@@ -406,4 +407,16 @@ void host_bind_close(struct host_sockets *sockets)
     for (unsigned i = 0; i < sockets->proxy_count; i++)
         close(sockets->proxy_fd[i]);
     sockets->mesh_count = sockets->http_count = sockets->dns_count = sockets->proxy_count = 0;
+}
+
+bool host_bind_keep(const struct host_sockets *sockets)
+{
+    if (!host_keep_reset())
+        return false;
+    for (unsigned i = 0; i < sockets->http_count; i++)
+        if (!sockets->http_is_unix[i])
+            host_keep_store(sockets->http[i]);
+    for (unsigned i = 0; i < sockets->proxy_count; i++)
+        host_keep_store(sockets->proxy_fd[i]);
+    return true;
 }

@@ -28,6 +28,7 @@ struct host_sockets {
     unsigned proxy_count;
     struct address advertised[SELF_ADDRESSES_MAX];
     unsigned advertised_count;
+    bool has_inherited; /* some come from the previous process (host_keep.h) */
 };
 
 /* host_bind_check refuses what is unsafe: clients beyond this machine without a token, or without
@@ -40,6 +41,9 @@ int host_bind(struct host_sockets *sockets, const struct host_config *config, st
 /* host_bind_with is host_bind with another path in place of /run/gossamer/api.sock. */
 int host_bind_with(struct host_sockets *sockets, const struct host_config *config,
                    const char *admin_path, struct host_log *log);
+/* host_bind_keep makes the sockets of clients and of the proxy outlive a restart (host_keep.h). It
+ * returns false if the service manager cannot do that. */
+bool host_bind_keep(const struct host_sockets *sockets);
 /* host_bind_close closes what nobody has taken over: set the counts to 0 when they are. */
 void host_bind_close(struct host_sockets *sockets);
 /* host_bind_is_listen returns whether a setting lists addresses to listen on. */

@@ -80,9 +80,11 @@ struct host_http {
     struct list dirty;         /* to be flushed at the end of the turn */
     uint32_t count, count_max; /* without guests */
     instant patience;          /* until then a stop answers new requests; 0: nobody stops */
-    int files_max;             /* descriptors from there on are not for clients */
-    uint32_t count_fit;        /* clients there were when they had come so far */
-    struct list guests;        /* clients beyond them, each for one answer; the oldest first */
+    instant disconnect_before; /* remote clients that connected earlier are let go; 0: none are */
+    bool is_leaving;
+    int files_max;      /* descriptors from there on are not for clients */
+    uint32_t count_fit; /* clients there were when they had come so far */
+    struct list guests; /* clients beyond them, each for one answer; the oldest first */
     uint32_t guest_count;
     instant guest_at;   /* the last one came */
     instant accept_at;  /* listeners rest until then; 0: they do not */
@@ -126,8 +128,11 @@ instant host_conn_deadline(const struct host_conn *conn);
 
 /* host_http_open takes over the listening sockets of clients. */
 struct host_http *host_http_open(struct host *host, const struct host_sockets *sockets);
-/* host_http_connect_site returns a socket that is connected to the listener `site`, or -1. */
-int host_http_connect_site(struct host_http *http);
+/* host_http_connect returns a socket that is connected to the listener `site` or `s3`, or -1. */
+int host_http_connect(struct host_http *http, enum edge_listener_id id);
+/* host_http_disconnect is an edge_disconnect. host_http_release continues it in each iteration. */
+void host_http_disconnect(void *context);
+void host_http_release(struct host_http *http);
 /* host_http_close cancels what is left. */
 void host_http_close(struct host_http *http);
 /* host_http_reply gives a result to the connection that asked; ignored when it is gone. */

@@ -262,11 +262,11 @@ static void host_http_left(void *context)
     http->count--;
 }
 
-/* --- static sites */
+/* --- connections from the proxy */
 
-int host_http_connect_site(struct host_http *http)
+int host_http_connect(struct host_http *http, enum edge_listener_id id)
 {
-    static const struct host_http_listener listener = {.id = LISTENER_SITE};
+    static const struct host_http_listener site = {.id = LISTENER_SITE}, s3 = {.id = LISTENER_S3};
     int ends[2];
 
     if (http->host->is_ending || (http->count >= http->count_max && !host_http_make_place(http)) ||
@@ -274,7 +274,7 @@ int host_http_connect_site(struct host_http *http)
         return -1;
     if (ends[0] >= http->files_max || ends[1] >= http->files_max)
         close(ends[0]);
-    else if (host_conn_new(http, ends[0], &listener, &(struct address){0}))
+    else if (host_conn_new(http, ends[0], id == LISTENER_S3 ? &s3 : &site, &(struct address){0}))
         return ends[1];
     close(ends[1]);
     return -1;
@@ -331,10 +331,12 @@ void host_http_closed(void *context, struct edge_conn *edge)
 static void host_http_close_listener(struct host_http *http, struct host_http_listener *listener)
 {
     struct pollfd waiting = {.fd = listener->io.fd, .events = POLLIN};
+    bool is_kept = http->host->keeps_sockets && !listener->is_unix; /* for the next process */
 
-    if (!listener->is_unix)
+    if (!listener->is_unix && !is_kept)
         host_socket_deafen(listener->io.fd);
-    for (unsigned i = 0; !http->is_held && i < LAST_TURNS && poll(&waiting, 1, 0) == 1; i++)
+    for (unsigned i = 0; !http->is_held && !is_kept && i < LAST_TURNS && poll(&waiting, 1, 0) == 1;
+         i++)
         host_http_on_accept(http->host->loop, &listener->io, EV_READ);
     ev_io_stop(http->host->loop, &listener->io);
     close(listener->io.fd);
@@ -379,7 +381,8 @@ static void host_http_let_go(struct host_http *http, struct host_conn *conn)
 
 bool host_http_drain(struct host_http *http)
 {
-    if (http->patience == 0) {
+    if (!http->is_leaving) {
+        http->is_leaving = true;
         http->patience = instant_add(http->host->now, PATIENCE_US);
         edge_leave(http->host->edge);
     }
@@ -389,6 +392,32 @@ bool host_http_drain(struct host_http *http)
     list_each_safe (struct host_conn, conn, &http->conns, in_conns)
         host_http_let_go(http, conn);
     return http->count + http->guest_count == 0;
+}
+
+void host_http_disconnect(void *context)
+{
+    struct host_http *http = ((struct host *)context)->http;
+
+    http->disconnect_before = http->host->now + 1;
+    if (!http->is_leaving)
+        http->patience = instant_add(http->host->now, PATIENCE_US);
+}
+
+void host_http_release(struct host_http *http)
+{
+    bool is_any = false;
+
+    if (http->disconnect_before == 0)
+        return;
+    list_each_safe (struct host_conn, conn, &http->conns, in_conns) {
+        if (conn->opened >= http->disconnect_before || conn->from.family == 0 || conn->is_lane ||
+            address_is_loopback(&conn->from))
+            continue;
+        is_any = true;
+        host_http_let_go(http, conn);
+    }
+    if (!is_any)
+        http->disconnect_before = 0;
 }
 
 bool host_http_shed(struct host_http *http)

@@ -8,5 +8,7 @@
 
 /* host_notify sends "READY=1", "STOPPING=1" and the like; nothing happens without a supervisor. */
 void host_notify(const char *state);
+/* host_notify_with also passes a file descriptor, unless that is -1. */
+void host_notify_with(const char *state, int passed);
 
 #endif

@@ -271,6 +271,15 @@ void host_proxy_listen(struct host_proxy *proxy, struct host_proxy_listener *lis
         ev_io_start(proxy->host->loop, &listener->io);
 }
 
+void host_proxy_hold(struct host_proxy *proxy, bool is_held)
+{
+    if (!proxy || proxy->is_held == is_held)
+        return;
+    proxy->is_held = is_held;
+    for (unsigned i = 0; i < proxy->listener_count; i++)
+        (is_held ? ev_io_stop : ev_io_start)(proxy->host->loop, &proxy->listeners[i].io);
+}
+
 /* --- who is who */
 
 bool host_proxy_trusts(const struct host_proxy_client *client)
@@ -358,6 +367,8 @@ bool host_proxy_open(struct host *host, const struct host_sockets *sockets)
     list_init(&proxy->woken);
     proxy->site = (struct proxy_target){.id = slice_text(SITE_SERVICE), .is_live = true};
     list_init(&proxy->site.idle);
+    proxy->s3 = (struct proxy_target){.id = slice_text(S3_SERVICE), .is_live = true};
+    list_init(&proxy->s3.idle);
     proxy->count_max = (uint32_t)host_config_number(host->config, SETTING_HTTP_MAX_CONNECTIONS);
     proxy->files_max = host_files_for_clients();
     for (unsigned i = 0; i < PROXY_WAITS; i++)
@@ -415,8 +426,10 @@ bool host_proxy_leave(struct host_proxy *proxy)
         ev_io *listener = &proxy->listeners[--proxy->listener_count].io;
         struct pollfd waiting = {.fd = listener->fd, .events = POLLIN};
 
-        host_socket_deafen(listener->fd);
-        for (unsigned i = 0; i < LAST_TURNS && poll(&waiting, 1, 0) == 1; i++)
+        if (!proxy->host->keeps_sockets)
+            host_socket_deafen(listener->fd);
+        for (unsigned i = 0;
+             !proxy->host->keeps_sockets && i < LAST_TURNS && poll(&waiting, 1, 0) == 1; i++)
             proxy_on_accept(proxy->host->loop, listener, EV_READ);
         ev_io_stop(proxy->host->loop, listener);
         close(listener->fd);

@@ -125,20 +125,20 @@ struct host_proxy_client {
     /* the request: */
     bool is_asking; /* it was read, and its answer has not left */
     bool is_head, is_http10, is_idempotent;
-    bool is_site;     /* it has been rewritten for the listener `site` */
-    bool may_move;    /* another instance may be asked while this one is silent */
-    uint64_t doubted; /* catalog_name of one that was left so; 0: none was */
-    bool is_answered; /* the client has seen the beginning of the answer */
-    bool is_closing;  /* the connection ends with this answer */
-    bool is_shut;     /* the instance was told that no more comes */
-    bool is_tunnel;   /* both speak another protocol */
-    bool is_ended;    /* the client sends no more */
-    bool is_known;    /* to speak HTTP/1.1 */
-    bool is_lane;     /* a stream of HTTP/2: its connection is counted */
-    bool is_foreign;  /* a proxy that we trust has to say first who the client is */
-    bool is_told;     /* the client knows that the service of TCP says no more */
-    uint16_t port;    /* of TCP; 0: it speaks HTTP */
-    uint8_t protocol; /* as in host_proxy_listener */
+    struct proxy_target *inner; /* the proxy's `site` or `s3`, if it is for one of those */
+    bool may_move;              /* another instance may be asked while this one is silent */
+    uint64_t doubted;           /* catalog_name of one that was left so; 0: none was */
+    bool is_answered;           /* the client has seen the beginning of the answer */
+    bool is_closing;            /* the connection ends with this answer */
+    bool is_shut;               /* the instance was told that no more comes */
+    bool is_tunnel;             /* both speak another protocol */
+    bool is_ended;              /* the client sends no more */
+    bool is_known;              /* to speak HTTP/1.1 */
+    bool is_lane;               /* a stream of HTTP/2: its connection is counted */
+    bool is_foreign;            /* a proxy that we trust has to say first who the client is */
+    bool is_told;               /* the client knows that the service of TCP says no more */
+    uint16_t port;              /* of TCP; 0: it speaks HTTP */
+    uint8_t protocol;           /* as in host_proxy_listener */
     bool is_lingering;
     struct proxy_tally *queue; /* counts it: no instance may take the request now; or NULL */
     unsigned tries;
@@ -189,6 +189,8 @@ struct host_proxy {
     struct proxy *table; /* owned */
     struct proxy_budget budget;
     struct proxy_target site; /* stands for the listener `site` of this peer */
+    struct proxy_target s3;   /* the same for the listener `s3` */
+    bool is_held;             /* it accepts no clients yet */
     struct host_proxy_rooms rooms;
     struct list names;
     unsigned name_count;
@@ -401,5 +403,8 @@ edge_tally_at host_proxy_tally;
  * left.
  */
 bool host_proxy_leave(struct host_proxy *proxy);
+
+/* host_proxy_hold stops or resumes accepting clients. The proxy may be NULL. */
+void host_proxy_hold(struct host_proxy *proxy, bool is_held);
 
 #endif

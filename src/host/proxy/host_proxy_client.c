@@ -43,9 +43,11 @@ static void client_ask(struct host_proxy_client *client, struct proxy_head *head
         host_proxy_client_tell(client, 503, "this peer is out of memory");
         return;
     }
-    client->is_site = proxy_site_rewrite(client->proxy->table, head, &target);
+    client->inner = proxy_site_rewrite(client->proxy->table, head, &target) ? &client->proxy->site
+                    : proxy_is_for_s3(client->proxy->table, head)           ? &client->proxy->s3
+                                                                            : NULL;
     proxy_cache_ask(&client->visit, head, &lines);
-    if (client->options.route_name != 0 && !client->is_site) {
+    if (client->options.route_name != 0 && client->inner != &client->proxy->site) {
         proxy_options_apply(&client->options, head, &target);
         client->who.headers = blob_slice(client->options.request_headers);
     }
@@ -564,7 +566,8 @@ struct host_proxy_client *host_proxy_client_new(struct host_proxy *proxy, int fd
     int on = 1, unsent = UNSENT_MAX;
 
     if (client && is_tls)
-        client->end.ssl = host_tls_socket_new(proxy->certs, fd, host_h2_is_on(proxy->host) ? HOST_ALPN_HTTP : HOST_ALPN_HTTP1);
+        client->end.ssl = host_tls_socket_new(
+            proxy->certs, fd, host_h2_is_on(proxy->host) ? HOST_ALPN_HTTP : HOST_ALPN_HTTP1);
     if (!client || (is_tls && !client->end.ssl)) {
         free(client);
         close(fd);

@@ -79,16 +79,17 @@ static bool server_connect(struct host_proxy_server *server, const struct addres
     return true;
 }
 
-/* Connects to the listener `site` through a socketpair. Visitors of sites may occupy at most half
+/* Connects to the listener `site` or `s3` through a socketpair. The proxy may occupy at most half
  * of the connections of the front end. */
 static bool server_bridge(struct host_proxy_server *server, const char **why)
 {
     struct host_proxy *proxy = server->proxy;
 
     *why = "cannot be reached: this peer has too many connections";
-    if (proxy->site.connections > (proxy->count_max + 1) / 2)
+    if (proxy->site.connections + proxy->s3.connections > (proxy->count_max + 1) / 2)
         return false;
-    server->end.fd = host_http_connect_site(proxy->host->http);
+    server->end.fd = host_http_connect(proxy->host->http,
+                                       server->target == &proxy->s3 ? LISTENER_S3 : LISTENER_SITE);
     if (server->end.fd < 0)
         return false;
     ev_io_set(&server->io, server->end.fd, EV_WRITE);
@@ -130,7 +131,7 @@ static struct host_proxy_server *server_new(const struct host_proxy_client *clie
     to.port = target->address.port;
     if (status == STATUS_INCOMPLETE ||
         (status == STATUS_OK &&
-         (target == &proxy->site ? server_bridge(server, why) : server_connect(server, &to, why))))
+         (target == client->inner ? server_bridge(server, why) : server_connect(server, &to, why))))
         return server;
     host_proxy_server_free(server, PROXY_LEFT);
     return NULL;
@@ -266,18 +267,19 @@ void host_proxy_ask(struct host_proxy_client *client, struct proxy_head *head)
     struct proxy_ask ask = {
         .head = head, .client = client->who.address, .port = client->port, .now = host->now};
 
-    if (client->is_site && !proxy->site.tally)
-        proxy->site.tally = proxy_tally_of(proxy->table, proxy->site.id);
+    if (client->inner && !client->inner->tally)
+        client->inner->tally = proxy_tally_of(proxy->table, client->inner->id);
     for (;;) {
         struct host_proxy_server *server;
-        struct proxy_way way = {
-            .target = &proxy->site, .service = proxy->site.id, .cookie_path = slice_text("")};
+        struct proxy_way way = {.target = client->inner,
+                                .service = client->inner ? client->inner->id : SLICE_NONE,
+                                .cookie_path = slice_text("")};
         enum proxy_verdict verdict;
         const char *why = NULL;
 
         memcpy(ask.last, client->last, sizeof ask.last);
         ask.pinned = client->pinned ? client->pinned->target : NULL;
-        verdict = client->is_site ? PROXY_FOUND : proxy_choose(proxy->table, &ask, &way);
+        verdict = client->inner ? PROXY_FOUND : proxy_choose(proxy->table, &ask, &way);
         if (verdict == PROXY_BUSY) {
             if (!client->queue)
                 host_proxy_wait(proxy, &client->timed, PROXY_WAIT_TURN);

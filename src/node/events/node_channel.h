@@ -7,9 +7,10 @@
 #include "map.h"
 
 /* A namespace whose changes somebody listens to. */
-#define NODE_NOTES_MAX 32u /* the 16 databases of a Redis, for events and for tracking */
+#define NODE_NOTES_MAX 384u /* databases with subscribers to events, and with tracking clients */
 struct node_note {
     struct label database;
+    struct label prefix; /* of its channels, if it belongs to an application */
     char ns[NS_SIZE_MAX];
     uint8_t ns_size;
     bool is_keys;   /* it is for LISTEN_KEYS alone */

@@ -24,9 +24,9 @@ void node_listen_fail(struct node *node, struct slice prefix);
 void node_listen_missed(struct node *node, instant sent);
 /* node_listen_has_subscribers returns whether any client has a channel or pattern. */
 bool node_listen_has_subscribers(const struct node *node);
-/* node_notes_want publishes the keyspace events of `databases`, which are numbers separated by
- * spaces. `first` is the namespace of database 0. False: too many namespaces or watches. */
-bool node_notes_want(struct node *node, struct slice first, struct slice databases);
+/* node_notes_want publishes the keyspace events of the databases that an OP_SUBSCRIBE names.
+ * False: too many namespaces or watches. */
+bool node_notes_want(struct node *node, const struct op *op);
 /* node_notes_keys has them told to LISTEN_KEYS; false: there is no room. */
 bool node_notes_keys(struct node *node, struct slice ns);
 /* node_notes_rest ends what nobody listens to. */

@@ -321,7 +321,7 @@ static bool listen_watch_keys(struct node *node, const struct op *op)
     if (op->ns.size == 0)
         return true;
     node->state.channels->notify = op->subscribe.notify_mask;
-    return node_notes_want(node, op->ns, op->subscribe.databases);
+    return node_notes_want(node, op);
 }
 
 static void listen_serve(struct node *node, const struct op *op, ticket asker, bool is_watched)

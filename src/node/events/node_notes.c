@@ -14,6 +14,7 @@
 
 #define NOTES_KEYS_MAX (8u * WATCH_KEYS_MAX) /* changed keys that may wait for their events */
 
+#define NOTES_WANTED_MAX 4096u /* bytes of the list of namespaces in NOTIFY_ASK */
 #define NOTES_TICK_US INSTANT_S(1)
 #define NOTES_FLUSH_TICKS 5u
 #define NOTES_CHANNELS (NOTIFY_KEYSPACE | NOTIFY_KEYEVENT)
@@ -51,7 +52,9 @@ static bool notes_watch(struct node *node, struct node_note *note)
 
     if (classes != 0 && !note->is_keys && node_cell_depth(node) > 0)
         return false;
-    classes &= node_space_is_strong(node, op.ns, SLICE_NONE) ? 0 : NOTIFY_EXPIRED;
+    /* The databases of an application are strong, also those that it has not created yet. */
+    classes &=
+        note->prefix.size > 0 || node_space_is_strong(node, op.ns, SLICE_NONE) ? 0 : NOTIFY_EXPIRED;
     if (classes == 0 && !note->is_keys) {
         node_watch_stop(node, note->watch);
         note->watch = 0;
@@ -70,8 +73,9 @@ static void notes_fail(struct node *node, const struct node_note *note)
     static const char *const kinds[] = {"__keyspace@", "__keyevent@"};
 
     for (unsigned i = 0; i < 2; i++) {
-        struct writer prefix = writer_local(32 + NAME_SIZE_MAX);
+        struct writer prefix = writer_local(32 + 2 * NAME_SIZE_MAX);
 
+        write_slice(&prefix, label_slice(&note->prefix));
         write_slice(&prefix, slice_text(kinds[i]));
         write_bytes(&prefix, note->database.text, note->database.size);
         write_slice(&prefix, slice_text("__:"));
@@ -91,7 +95,7 @@ void node_notes_lost(struct node *node)
 static void notes_update(struct node *node)
 {
     struct node_channels *channels = node->state.channels;
-    struct writer wanted = writer_local(NODE_NOTES_MAX * (1 + NS_SIZE_MAX));
+    struct writer wanted = writer_local(NOTES_WANTED_MAX);
     bool ticks = false;
 
     array_each (struct node_note, note, channels->notes, channels->note_count) {
@@ -135,6 +139,15 @@ void node_notes_tick(struct node *node)
     node_notify_renew(node);
 }
 
+static size_t notes_wanted_size(const struct node_channels *channels)
+{
+    size_t size = 0;
+
+    array_each (const struct node_note, note, channels->notes, channels->note_count)
+        size += note->is_keys ? 0 : 1u + note->ns_size;
+    return size;
+}
+
 /* The place of a note, which is begun if need be. False: there are too many. */
 static bool notes_begin(struct node *node, const struct node_note *wanted, struct slice ns)
 {
@@ -144,9 +157,12 @@ static bool notes_begin(struct node *node, const struct node_note *wanted, struc
     ensure(ns.size <= NS_SIZE_MAX);
     while (note < end && (note->is_keys != wanted->is_keys ||
                           (note->is_keys ? !slice_equal(notes_ns(note), ns)
-                                         : !label_equal(&note->database, &wanted->database))))
+                                         : !label_equal(&note->database, &wanted->database) ||
+                                               !label_equal(&note->prefix, &wanted->prefix))))
         note++;
-    if (note == channels->notes + NODE_NOTES_MAX)
+    if (note == channels->notes + NODE_NOTES_MAX ||
+        (note == end && !wanted->is_keys &&
+         notes_wanted_size(channels) + 1 + ns.size > NOTES_WANTED_MAX))
         return false;
     if (note == end) {
         *note = *wanted;
@@ -157,20 +173,27 @@ static bool notes_begin(struct node *node, const struct node_note *wanted, struc
     return notes_watch(node, note);
 }
 
-/* Watches one database. Number 0 is the namespace `first`, and number 3 is "db3". */
-static bool notes_want_one(struct node *node, struct slice first, struct slice number)
+/* Watches one database. Number 0 is the namespace of the op, and number 3 is "db3". Those of an
+ * application begin with its name. */
+static bool notes_want_one(struct node *node, const struct op *op, struct slice number)
 {
-    struct node_note wanted = {.database = label_make(number)};
+    struct slice app = op->subscribe.app;
+    struct node_note wanted = {.database = label_make(number), .prefix = app_channel_prefix(app)};
     struct writer ns = writer_local(NS_SIZE_MAX);
 
-    write_slice(&ns, slice_text("db"));
+    if (app.size == 0 && slice_equal(number, slice_text("0")))
+        return notes_begin(node, &wanted, op->ns);
+    write_slice(&ns, app);
+    write_slice(&ns, slice_text(app.size > 0 ? APP_DATABASE : "db"));
     write_slice(&ns, number);
-    return notes_begin(node, &wanted,
-                       slice_equal(number, slice_text("0")) ? first : writer_done(&ns));
+    if (app.size > 0 && !slice_equal(app_of(writer_done(&ns)), app))
+        return true; /* there is no such database */
+    return notes_begin(node, &wanted, writer_done(&ns));
 }
 
-bool node_notes_want(struct node *node, struct slice first, struct slice databases)
+bool node_notes_want(struct node *node, const struct op *op)
 {
+    struct slice databases = op->subscribe.databases;
     struct node_channels *channels = node->state.channels;
     uint32_t before = channels->note_count;
     bool is_good = true;
@@ -178,7 +201,7 @@ bool node_notes_want(struct node *node, struct slice first, struct slice databas
     for (size_t from = 0, to = 0; from < databases.size && is_good; from = ++to) {
         while (to < databases.size && databases.data[to] != ' ')
             to++;
-        is_good = notes_want_one(node, first, slice_of(databases.data + from, to - from));
+        is_good = notes_want_one(node, op, slice_of(databases.data + from, to - from));
     }
     while (!is_good && channels->note_count > before)
         node_watch_stop(node, channels->notes[--channels->note_count].watch);
@@ -261,13 +284,14 @@ static enum key_event notes_event(const struct result *result)
 }
 
 /* Says `body` to who listens to "__keyspace@0__:cart". */
-static void notes_say(struct node *node, const char *what, const struct label *database,
+static void notes_say(struct node *node, const char *what, const struct node_note *note,
                       const struct slice texts[2])
 {
-    SCRATCH_WRITER(out, 32 + NAME_SIZE_MAX + KEY_SIZE_MAX);
+    SCRATCH_WRITER(out, 32 + 2 * NAME_SIZE_MAX + KEY_SIZE_MAX);
 
+    write_slice(&out, label_slice(&note->prefix));
     write_slice(&out, slice_text(what));
-    write_bytes(&out, database->text, database->size);
+    write_slice(&out, label_slice(&note->database));
     write_slice(&out, slice_text("__:"));
     write_slice(&out, texts[0]);
     ensure(!out.is_full);
@@ -287,9 +311,9 @@ static void notes_publish(struct node *node, const struct node_note *note, struc
         return;
     text = slice_text(NOTES_EVENTS[event].name);
     if (notify & NOTIFY_KEYSPACE)
-        notes_say(node, "__keyspace@", &note->database, (struct slice[]){key, text});
+        notes_say(node, "__keyspace@", note, (struct slice[]){key, text});
     if (notify & NOTIFY_KEYEVENT)
-        notes_say(node, "__keyevent@", &note->database, (struct slice[]){text, key});
+        notes_say(node, "__keyevent@", note, (struct slice[]){text, key});
 }
 
 void node_notes_publish(struct node *node, struct slice ns, struct slice key, struct slice events)

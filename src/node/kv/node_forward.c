@@ -135,12 +135,13 @@ static bool forward_is_unfit(struct node *node, const struct node_task *task, ui
 }
 
 /* Returns whether an owner should be asked after all others. A sequencer that is recovering would
- * need both other owners for every step. */
+ * need both other owners for every step, and one that is draining is about to stop. */
 static bool forward_is_last(struct node *node, const struct node_task *task, uint64_t id8)
 {
     return (forward_is_ordered(node, &task->op) && node_peer_is_silent(node, id8)) ||
            forward_is_unfit(node, task, id8) ||
-           (node_op_needs_log(node, &task->op) && node_available_is_recovering(node, id8));
+           (node_op_needs_log(node, &task->op) &&
+            (node_available_is_recovering(node, id8) || node_peer_is_draining(node, id8)));
 }
 
 uint8_t node_forward_owners(struct node *node, const struct node_task *task,

@@ -30,4 +30,8 @@ void node_space_put(struct node *node, struct node_task *task);
 /* Lists, makes or revokes tokens, as an operator asks. */
 void node_tokens_begin(struct node *node, struct node_task *task);
 
+/* --- node_backups.c */
+/* Runs an OP_BACKUPS. */
+void node_backups_begin(struct node *node, struct node_task *task);
+
 #endif

@@ -127,13 +127,15 @@ static void node_tokens_stored(struct node *node, struct node_task *task, enum s
     if (!task->is_cancelled) {
         struct result *result = node_reply_client(node, &op, task->ticket, &outcome);
 
-        if (status == STATUS_OK && task->object) { /* a new one */
+        if (status == STATUS_OK && task->op.tokens.step == TOKENS_CREATE) {
             struct token *token = effects_alloc(node->fx, sizeof(*token));
 
             *token = *tokens_find_id(node->tokens, task->op.tokens.id);
             result->tokens.items = token;
             result->tokens.count = 1;
-            result->tokens.secret = effects_copy(node->fx, blob_slice(task->object));
+            result->is_created = true;
+            if (task->op.tokens.hash.size == 0)
+                result->tokens.secret = effects_copy(node->fx, blob_slice(task->object));
         }
     }
     node_task_end(node, task);
@@ -165,9 +167,22 @@ static void tokens_add(struct node *node, struct node_task *task)
         return;
     token.name_size = tokens_text(token.name, op->tokens.name);
     token.prefix_size = tokens_text(token.prefix, op->tokens.prefix);
+    /* The end of a rotation keeps the newest token, so a wrong clock must not reorder them. */
+    for (uint32_t i = 0; token_app(&token).size > 0 && i < tokens_count(node->tokens); i++) {
+        const struct token *other = tokens_at(node->tokens, i);
+
+        if (!other->is_revoked && other->made_ms >= token.made_ms &&
+            slice_equal(token_app(other), token_app(&token)))
+            token.made_ms = other->made_ms + 1;
+    }
     node->ports.entropy.fill(node->ports.entropy.context, secret, sizeof(secret));
     token_text(secret, text);
     token_hash(slice_text(text), token.hash);
+    if (op->tokens.hash.size == TOKEN_HASH_SIZE) {
+        memcpy(token.hash, op->tokens.hash.data, TOKEN_HASH_SIZE);
+        token.made_ms = op->tokens.made_ms ? op->tokens.made_ms : token.made_ms;
+        token.expires_ms = op->tokens.expires_ms;
+    }
     task->op.tokens.id = token_id(&token);
     task->object = blob_copy(slice_text(text));
     if (!task->object)

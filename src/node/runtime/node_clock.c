@@ -463,6 +463,8 @@ static bool clock_is_unfit(struct node *node, const struct op *op)
         return op->tokens.ttl_ms > 0 && !node_clock_is_known(node);
     case OP_SNAPSHOT: /* this clock may be ahead, and the replicas would follow it */
         return op->snapshot.step == SNAPSHOT_OPEN && !node_clock_is_known(node);
+    case OP_BACKUPS:
+        return op->backups.is_write && !node_clock_is_known(node);
     case OP_INVITE:
     case OP_ROLLBACK:
     case OP_SQL:

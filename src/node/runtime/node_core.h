@@ -365,6 +365,7 @@ bool node_peer_is_silent(struct node *node, uint64_t id8);
 bool node_peer_is_full(struct node *node, uint64_t id8);
 /* Notes the load in a reply, which shows whether the peer is draining. */
 void node_peer_note_load(struct node *node, uint64_t id8, uint32_t load);
+void node_peer_note_draining(struct node *node, uint64_t id8, bool is_draining);
 bool node_peer_is_draining(struct node *node, uint64_t id8);
 /* Tells whether this peer and those that count are more than half of the placement list. */
 bool node_has_majority(struct node *node, bool (*counts)(struct node *node, uint64_t id8));

@@ -31,7 +31,8 @@ static const uint16_t FAMILY_SLICES[OP_KINDS][FAMILY_SLICES_MAX] = {
     [OP_RESTORE] = {SLICE_AT(restore.rows)},
     [OP_ROLLBACK] = {SLICE_AT(rollback.prefix)},
     [OP_PUBLISH] = {SLICE_AT(publish.channel), SLICE_AT(publish.message)},
-    [OP_SUBSCRIBE] = {SLICE_AT(subscribe.names), SLICE_AT(subscribe.databases)},
+    [OP_SUBSCRIBE] = {SLICE_AT(subscribe.names), SLICE_AT(subscribe.databases),
+                      SLICE_AT(subscribe.app)},
     [OP_CHANNELS] = {SLICE_AT(channels.pattern), SLICE_AT(channels.names)},
     [OP_SERVICE] = {SLICE_AT(service.id), SLICE_AT(service.peer), SLICE_AT(service.record),
                     SLICE_AT(service.check), SLICE_AT(service.name), SLICE_AT(service.reason),
@@ -43,7 +44,8 @@ static const uint16_t FAMILY_SLICES[OP_KINDS][FAMILY_SLICES_MAX] = {
     [OP_BLOCK] = {SLICE_AT(block.peers)},
     [OP_WEIGHT] = {SLICE_AT(weight.peer)},
     [OP_JOBS] = {SLICE_AT(jobs.peer)},
-    [OP_TOKENS] = {SLICE_AT(tokens.name), SLICE_AT(tokens.prefix)}};
+    [OP_TOKENS] = {SLICE_AT(tokens.name), SLICE_AT(tokens.prefix), SLICE_AT(tokens.hash)},
+    [OP_BACKUPS] = {SLICE_AT(backups.body)}};
 
 bool node_op_keep(struct op *kept, struct blob **memory, const struct op *op)
 {

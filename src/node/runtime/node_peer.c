@@ -247,14 +247,18 @@ enum member_rank node_rank_told(const struct node *node, const struct swim_view 
 
 #define DRAINING_US INSTANT_S(5)
 
-void node_peer_note_load(struct node *node, uint64_t id8, uint32_t load)
+void node_peer_note_draining(struct node *node, uint64_t id8, bool is_draining)
 {
     struct node_peer *peer = node_peer(node, id8);
 
     /* A peer that is avoided may send no further reply, so the state expires. */
     if (peer)
-        peer->draining_until =
-            load == balance_load_pack(UINT16_MAX, 0) ? node->now + DRAINING_US : 0;
+        peer->draining_until = is_draining ? node->now + DRAINING_US : 0;
+}
+
+void node_peer_note_load(struct node *node, uint64_t id8, uint32_t load)
+{
+    node_peer_note_draining(node, id8, load == balance_load_pack(UINT16_MAX, 0));
 }
 
 bool node_peer_is_draining(struct node *node, uint64_t id8)

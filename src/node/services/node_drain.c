@@ -146,7 +146,9 @@ void node_drain_counted(struct node *node, const struct event *event)
 
 void node_drain_message(struct node *node, uint64_t peer, const struct message_drain *told)
 {
-    if (told->is_reply)
+    if (told->sender != 0)
+        node_machine_message(node, peer, told);
+    else if (told->is_reply)
         drain_heard(node, peer, told);
     else if (told->span != 0)
         drain_forward(node, peer, told);

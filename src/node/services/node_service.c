@@ -519,6 +519,15 @@ static void services_expired(struct node *node, struct node_task *task)
     node_services_stored(node, task, STATUS_DEADLINE);
 }
 
+/* A drain with the peer must not make an operator's own drain end by itself. */
+static struct slice service_drain_reason(const struct op *op, const struct catalog_instance *known)
+{
+    if (known->flags & SERVICE_HELD ||
+        (op->service.is_with_peer && known->flags & SERVICE_DRAINING))
+        return known->reason;
+    return slice_text(op->service.is_with_peer && op->service.is_enabled ? DRAINED_WITH_PEER : "");
+}
+
 void node_services_begin(struct node *node, struct node_task *task)
 {
     static const struct task_handlers handlers = {.stored = node_services_stored,
@@ -552,7 +561,10 @@ void node_services_begin(struct node *node, struct node_task *task)
     }
     if (op->service.step == SERVICE_HOLD)
         told.reason = op->service.reason;
-    if (status == STATUS_OK && op->service.step == SERVICE_DRAIN && told.flags == known->flags) {
+    if (status == STATUS_OK && op->service.step == SERVICE_DRAIN)
+        told.reason = service_drain_reason(op, known);
+    if (status == STATUS_OK && op->service.step == SERVICE_DRAIN && told.flags == known->flags &&
+        slice_equal(told.reason, known->reason)) {
         node_services_stored(node, task, STATUS_OK); /* it was so, and who asks may wait */
         return;
     }
@@ -573,6 +585,16 @@ enum status node_services_remove(struct node *node, const struct catalog_instanc
     removal.flags |= SERVICE_GONE;
     removal.stamp = SERVICE_NOW;
     return node_services_change(node, &removal, 0);
+}
+
+enum status node_services_resume(struct node *node, const struct catalog_instance *instance)
+{
+    struct message_service resumed = node_service_message(instance);
+
+    resumed.flags &= (uint8_t)~SERVICE_DRAINING;
+    resumed.reason = SLICE_NONE;
+    resumed.marked = SERVICE_NOW;
+    return node_services_change(node, &resumed, 0);
 }
 
 /* --- time */

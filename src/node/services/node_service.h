@@ -108,4 +108,9 @@ void node_spent_tell(struct node *node, const struct event *event);
 /* A peer tells the same, or what they have asked for everywhere. */
 void node_spent_message(struct node *node, uint64_t peer, const struct message_spent *spent);
 
+/* --- node_machine.c */
+
+/* Starts or ends draining this peer. */
+void node_machine_drain(struct node *node, bool is_draining);
+
 #endif

@@ -69,4 +69,13 @@ void node_checks_close(struct node *node);
 /* Removes the instances of this machine's former peer that have registered here again. */
 void node_successor_run(struct node *node);
 
+/* --- node_machine.c */
+
+/* The reason of an instance that resumes by itself. */
+#define DRAINED_WITH_PEER "its machine is draining"
+/* Handles another peer's announcement that it is draining, or no longer. */
+void node_machine_message(struct node *node, uint64_t peer, const struct message_drain *message);
+/* Ends the drain of an instance (node_service.c). */
+enum status node_services_resume(struct node *node, const struct catalog_instance *instance);
+
 #endif

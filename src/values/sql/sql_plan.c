@@ -53,7 +53,7 @@ static bool plan_authorize(const struct sql_plan *plan, struct sql_input *input)
 
     if (scope.size > 0)
         memcpy(token.prefix, scope.data, scope.size);
-    if (scope.size > ns.size)
+    if (token_key_prefix(&token, ns).size > 0)
         input->prefix = slice_of(scope.data + ns.size + 1, scope.size - ns.size - 1);
     return token_covers(&token, ns, input->prefix);
 }

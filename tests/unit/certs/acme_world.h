@@ -55,8 +55,8 @@ static bool fake_request(struct slice key, const char *name, struct buffer *der)
 static const char *fake_inspect(struct slice chain, struct slice key, struct cert_facts *facts)
 {
     *facts = (struct cert_facts){
-        START_MS,  START_MS + 90 * DAY_MS, .issuer_key = "i", .serial = {0, 0x87}, 1, 2, 1,
-        {"a.test"}};
+        START_MS, START_MS + 90 * DAY_MS, .issuer_key = "i",  .serial = {0, 0x87}, 1,
+        2,        .name_count = 1,        .names = {"a.test"}};
     return chain.size > 0 && key.size > 0 ? NULL : "empty";
 }
 

@@ -2,6 +2,7 @@
 #ifndef GOSSAMER_EDGE_API_IMPL_H
 #define GOSSAMER_EDGE_API_IMPL_H
 
+#include "admin/edge_admin.h"
 #include "edge_api.h"
 
 /* --- edge_route.c */
@@ -52,9 +53,7 @@ void edge_rollback_describe(json_t *job, const struct result_rollback *rollback)
 void edge_job_reply(struct edge_answer *answer, const struct result *result);
 
 /* --- what the handlers share */
-/* edge_kv_kind, edge_kv_target, edge_kv_context: what all requests for one key share; false:
- * call->fault. */
-void edge_kv_kind(struct edge_call *call, enum op_kind kind);
+/* edge_kv_target, edge_kv_context: what all requests for one key share; false: call->fault. */
 bool edge_kv_target(struct edge_call *call);
 bool edge_kv_context(struct edge_call *call);
 /* edge_kv_common reads the parameters consistency and timeout. */
@@ -73,9 +72,6 @@ void edge_crdt_mismatch(struct edge_answer *answer, const struct result *result)
 bool edge_weight_parse(struct slice text, uint16_t *weight);
 /* The rank of a member as answers spell it. */
 const char *edge_rank_name(enum member_rank rank);
-
-/* edge_space_policy reads the name of a balancing policy; 0: there is none of this name. */
-uint8_t edge_space_policy(struct slice name);
 
 /* --- the handlers, by file */
 
@@ -171,11 +167,6 @@ edge_render edge_service_list_reply, edge_load_reply, edge_service_reply;
 /* edge_settings.c */
 edge_build edge_settings_reload, edge_log_level;
 edge_render edge_settings_reply, edge_settings_changed;
-/* edge_space.c */
-bool edge_space_refuse(struct edge_answer *answer, const struct result *result);
-edge_build edge_space_list, edge_space_name, edge_space_put;
-edge_finish edge_space_body;
-edge_render edge_space_reply, edge_space_list_reply;
 /* edge_sql.c */
 edge_build edge_sql, edge_indexes, edge_index_change;
 edge_finish edge_sql_body;
@@ -185,10 +176,6 @@ edge_render edge_summary_reply;
 /* edge_table.c */
 edge_build edge_table_get, edge_table_watch;
 edge_render edge_table_reply, edge_table_watch_reply;
-/* edge_tokens.c */
-edge_build edge_s3_key, edge_s3_keys, edge_tokens_list, edge_tokens_revoke;
-edge_finish edge_s3_key_body, edge_tokens_body;
-edge_render edge_s3_key_reply, edge_s3_keys_reply, edge_tokens_reply;
 /* edge_traces.c */
 edge_render edge_traces_reply;
 /* edge_txn.c */

@@ -19,6 +19,11 @@ static const struct {
     {"/v1/indexes/{ns}/{field}", EDGE_DELETE, "index.remove"},
     {"/v1/config/reload", EDGE_POST, "config.reload"},
     {"/v1/config/log_level", EDGE_PUT, "config.log-level"},
+    {"/v1/apps/{name}", EDGE_POST, "app.add"},
+    {"/v1/apps/{name}/rotate", EDGE_POST, "app.rotate"},
+    {"/v1/apps/{name}", EDGE_DELETE, "app.remove"},
+    {"/v1/backups/{record}", EDGE_PUT, "backups.set"},
+    {"/v1/backups/{record}", EDGE_DELETE, "backups.remove"},
     {"/v1/tokens", EDGE_POST, "token.add"},
     {"/v1/tokens/{id}", EDGE_DELETE, "token.revoke"},
     {"/v1/cluster/keys", EDGE_POST, "cluster-key.add"},
@@ -104,9 +109,12 @@ void edge_audit_request(struct edge_conn *conn, const struct http_slot *slot)
     const struct op *op = &http_conn(conn)->op;
     const char *action;
 
-    if (slot->is_dry_run)
+    if (slot->is_dry_run || (op->kind == OP_BACKUPS && op->backups.record >= BACKUP_ATTEMPT))
         return;
-    if (slot->kind == OP_ROLLBACK && !op->rollback.is_dry_run) {
+    if (slot->shows_secrets) {
+        edge_audit_begin(conn, "secrets.export", http_conn(conn)->token, SLICE_NONE);
+        edge_audit_target(conn, slot->instance);
+    } else if (slot->kind == OP_ROLLBACK && !op->rollback.is_dry_run) {
         audit_rollback(conn, op);
     } else if (slot->kind == OP_ERASE) { /* also Consul's ?recurse */
         edge_audit_begin(conn, "prefix.delete", http_conn(conn)->token, SLICE_NONE);
@@ -120,9 +128,9 @@ void edge_audit_request(struct edge_conn *conn, const struct http_slot *slot)
                (action = edge_audit_action(slot->route))) {
         edge_audit_begin(conn, action, http_conn(conn)->token, SLICE_NONE);
         audit_path(conn, slot->route->pattern, slot->instance);
-        if (op->kind == OP_TOKENS)
+        if (slot->route->finish == edge_tokens_body)
             edge_audit_target(conn, op->tokens.name);
-        if (op->kind == OP_SPACE_PUT)
+        if (slot->route->finish == edge_space_body)
             audit_settings(conn, &op->space);
         if (slot->route->finish == edge_certs_add_body)
             edge_certs_add_audit(conn, slot);

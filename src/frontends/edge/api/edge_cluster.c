@@ -12,6 +12,13 @@ enum edge_verdict edge_cluster_metrics(struct edge_call *call)
 
 enum edge_verdict edge_cluster_drain(struct edge_call *call)
 {
+    const struct edge_config *config = &call->edge->config;
+    bool disconnects;
+
+    if (!edge_query_flag(call, "disconnect", &disconnects))
+        return VERDICT_FAULT;
+    if (disconnects && config->disconnect)
+        config->disconnect(config->context);
     call->op->drain.is_enabled = true;
     return VERDICT_OP;
 }

@@ -68,6 +68,7 @@ static void debug_client(void *visitor, const struct edge_client *client)
                   client->from.family ? edge_json_address(&client->from) : json_string("unix"));
     edge_json_put(shown, "protocol", json_string(protocol));
     edge_json_put(shown, "age_s", edge_json_number(client->age_ms / 1000));
+    edge_json_put(shown, "age_ms", edge_json_number(client->age_ms));
     edge_json_put(shown, "requests", edge_json_number(client->requests));
     edge_json_put(shown, "open", json_integer(client->open));
     edge_json_put(shown, "unread", edge_json_number(client->unread));

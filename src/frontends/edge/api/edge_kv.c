@@ -21,12 +21,6 @@ bool edge_kv_common(struct edge_call *call)
     return edge_query_timeout(call);
 }
 
-void edge_kv_kind(struct edge_call *call, enum op_kind kind)
-{
-    call->op->kind = kind;
-    call->slot->kind = kind;
-}
-
 /* Namespace and key of the path, and what all requests for one key share. */
 bool edge_kv_target(struct edge_call *call)
 {

@@ -113,7 +113,7 @@ static bool service_parts(struct edge_call *call)
     if (slot->key.size > SERVICE_ID_MAX || !text_is_visible(slot->key))
         return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
                            "an instance id must be 1 to 128 visible ASCII characters");
-    return true;
+    return edge_may_use_service(call, slot->filter);
 }
 
 enum edge_verdict edge_service_list(struct edge_call *call)
@@ -125,13 +125,14 @@ enum edge_verdict edge_service_list(struct edge_call *call)
     if (call->parts[0].size > 0 && !service_parts(call))
         return VERDICT_FAULT;
     edge_kv_kind(call, OP_SERVICE);
+    call->slot->serves_apps = true;
     if (!edge_query_duration(call, "wait", waits, &call->op->wait_ms))
         return VERDICT_FAULT;
     if (edge_query_get(call, "since", &since) && !edge_number_parse(since, &known))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "`since` must be the \"changed\" number from an earlier response");
     call->op->service.step = SERVICE_WAIT; /* fails while the catalog may be incomplete */
-    call->op->service.name = call->slot->filter;
+    call->op->service.name = call->slot->filter.size > 0 ? call->slot->filter : call->slot->app;
     call->op->service.is_global = true;
     call->op->service.known_change = (uint64_t)known;
     call->slot->is_stream = call->op->wait_ms > 0; /* no later request is read meanwhile */
@@ -149,9 +150,12 @@ enum edge_verdict edge_service_put(struct edge_call *call)
 
         if (slice_equal(other->id, call->op->service.id) && service_is_here(call->edge, other) &&
             service_name_compare(other->service.name, call->slot->filter) != 0)
-            return edge_call_fault(
-                call, PROBLEM_CONFLICT, "this peer already has an instance of \"",
-                edge_text_copy(name, sizeof name, other->service.name), "\" with this id");
+            return call->slot->app.size > 0
+                       ? edge_call_fault(call, PROBLEM_CONFLICT, SERVICE_ID_TAKEN)
+                       : edge_call_fault(call, PROBLEM_CONFLICT,
+                                         "this peer already has an instance of \"",
+                                         edge_text_copy(name, sizeof name, other->service.name),
+                                         "\" with this id");
     }
     call->op->service.step = SERVICE_PUT;
     if (call->edge->config.services_home.size == 0)
@@ -243,7 +247,8 @@ enum edge_verdict edge_service_drain(struct edge_call *call)
 {
     static const uint32_t waits[2] = {10, WAIT_MAX_MS};
 
-    if (!edge_query_duration(call, "wait", waits, &call->op->wait_ms))
+    if (!edge_query_duration(call, "wait", waits, &call->op->wait_ms) ||
+        !edge_query_flag(call, "with_peer", &call->op->service.is_with_peer))
         return VERDICT_FAULT;
     return service_change(call, SERVICE_DRAIN, call->head->method == EDGE_POST);
 }
@@ -445,15 +450,16 @@ static json_t *service_json(const struct edge *edge, struct slice name, uint32_t
 void edge_service_list_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct catalog *catalog = answer->edge->config.catalog;
-    struct slice name = answer->slot->filter;
+    struct slice name = answer->slot->filter.size > 0 ? answer->slot->filter : answer->slot->app;
     uint32_t at = catalog && name.size > 0 ? catalog_first(catalog, name) : 0;
     json_t *body, *services;
 
-    if (name.size > 0) {
+    if (answer->slot->filter.size > 0) {
         body = service_json(answer->edge, name, &at);
     } else {
         services = json_array();
-        while (catalog && at < catalog_count(catalog))
+        while (catalog && at < catalog_count(catalog) &&
+               edge_sees_service(answer->slot, catalog_at(catalog, at)->service.name))
             edge_json_add(services,
                           service_json(answer->edge, catalog_at(catalog, at)->service.name, &at));
         body = EDGE_JSON({"services", services});

@@ -232,8 +232,8 @@ static void edge_warn_few(json_t *warnings, const struct result_cluster *c)
                   "raise a weight with `gossamer weight`, or add peers");
     else
         edge_warn(warnings, is_few, "too-few-peers", "there are fewer peers than replicas",
-                  "add peers: run `gossamer invite` here, then `gossamerd --join TOKEN` on the new "
-                  "machine");
+                  "add peers: run `gossamer invite` here, then `gossamer join TOKEN` on a machine "
+                  "with the package, or `gossamerd --join TOKEN`");
 }
 
 /* The ways out when a recovering replica waits for a peer that is down. */
@@ -280,6 +280,22 @@ static void edge_warn_recovering(json_t *warnings, const struct result_cluster *
               "this peer is recovering its data from other replicas", next);
 }
 
+static bool edge_summary_lacks_backup(const struct result_cluster *c, uint64_t now_ms)
+{
+    uint64_t since_ms = c->backup_ms ? c->backup_ms : c->backup_plan_ms;
+
+    return c->has_backup_plan && now_ms > since_ms + 36 * UINT64_C(3600000);
+}
+
+static json_t *edge_summary_backup(const struct result_cluster *c, uint64_t now_ms)
+{
+    uint64_t age_ms = now_ms > c->backup_ms ? now_ms - c->backup_ms : 0;
+
+    return EDGE_JSON({"daily", json_boolean(c->has_backup_plan)},
+                     {"verified", edge_json_time_or_null(c->backup_ms)},
+                     {"age_s", c->backup_ms ? edge_json_number(age_ms / 1000) : json_null()});
+}
+
 static json_t *edge_summary_warnings(const struct edge *edge, const struct result_cluster *c,
                                      struct other_cells others)
 {
@@ -321,6 +337,9 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
     edge_warn_clock(warnings, c);
     edge_warn_future(warnings, c);
     edge_warn_consul(warnings, edge);
+    edge_warn(warnings, edge_summary_lacks_backup(c, edge->wall_ms), "backup-old",
+              "daily backups are on, but none has been verified for more than 36 hours",
+              "`gossamer backups show` has the outcome of the last attempt");
     edge_warn(warnings, c->blocked > 0, "blocked", "mesh traffic with some peers is blocked",
               "unblock it with `DELETE /v1/self/block`");
     edge_warn(warnings, c->is_read_only, "read-only", "the store is read-only",
@@ -519,6 +538,8 @@ void edge_summary_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(body, "forgetting", edge_summary_forget(c));
     edge_json_put(body, "away", edge_summary_away(c));
     edge_json_put(body, "last_loss", edge_json_time_or_null(c->last_loss_ms));
+    edge_json_put(body, "others_draining", json_integer(c->others_draining));
+    edge_json_put(body, "backup", edge_summary_backup(c, answer->edge->wall_ms));
     edge_json_put(body, "scrub", edge_summary_scrub(c));
     edge_json_put(body, "warnings",
                   edge_summary_warnings(answer->edge, c, edge_summary_other_cells(result)));

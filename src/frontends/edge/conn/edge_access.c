@@ -64,6 +64,12 @@ bool edge_auth_permits(enum edge_scope scope, unsigned scopes, struct edge_fault
     return edge_refuse(fault, PROBLEM_FORBIDDEN, "this token lacks the scope ", needed[scope].name);
 }
 
+bool edge_auth_covers(const struct edge *edge, const struct token *token, struct slice ns,
+                      struct slice key)
+{
+    return token_covers(token, ns, key) && (token_app(token).size == 0 || edge_is_strong(edge, ns));
+}
+
 void edge_protect_locks(struct op *op)
 {
     if (op->condition == 0 && op->kv.context.size == 0 && op->kv.only_type == 0 &&

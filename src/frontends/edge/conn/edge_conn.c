@@ -196,8 +196,19 @@ bool edge_conn_has_capacity(const struct edge_conn *conn)
             edge_ring_count(&conn->ring) < conn->edge->config.pipeline_max);
 }
 
+/* A stream or a slow request must not outlive its application, whose name another may take. */
+static void conn_check_token(struct edge_conn *conn)
+{
+    const struct token *token =
+        conn->app_token ? tokens_find_id(conn->edge->config.tokens, conn->app_token) : NULL;
+
+    if (token && token->is_revoked && edge_ring_count(&conn->ring) > 0)
+        edge_conn_abort(conn);
+}
+
 bool edge_conn_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
 {
+    conn_check_token(conn);
     if (!conn->protocol->next(conn, op, slot))
         return false;
     op->writer = conn->writer;
@@ -210,6 +221,7 @@ void edge_conn_reply(struct edge_conn *conn, uint32_t slot, instant now,
                      const struct result *result)
 {
     conn->now = now;
+    conn_check_token(conn);
     if (conn->protocol->push && conn->protocol->push(conn, result))
         return;
     if (slot - conn->ring.head >= edge_ring_count(&conn->ring))

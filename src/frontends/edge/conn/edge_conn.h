@@ -96,6 +96,7 @@ struct edge_conn {
     struct audit_entry *audit;    /* owned; of the audited request in flight, or NULL */
     uint32_t deleted_keys;        /* by name in the present request; the protocol resets it */
     uint32_t writer;              /* token_writer of the client's API token, or 0 */
+    uint64_t app_token; /* the id of the application's token in the last HTTP request, or 0 */
 };
 
 struct edge_protocol {
@@ -242,6 +243,10 @@ unsigned edge_auth_token(const struct edge *edge, struct slice given, const stru
 unsigned edge_auth_granted(const struct token *token);
 /* edge_auth_permits returns whether `scopes` include `scope`. If not, it sets `fault`. */
 bool edge_auth_permits(enum edge_scope scope, unsigned scopes, struct edge_fault *fault);
+/* edge_auth_covers is token_covers, except that an application reaches only those of its namespaces
+ * that have been created. A write would otherwise start one without history or quota. */
+bool edge_auth_covers(const struct edge *edge, const struct token *token, struct slice ns,
+                      struct slice key);
 /* edge_protect_locks makes an unconditional delete skip a key that is a held lock. */
 void edge_protect_locks(struct op *op);
 
@@ -274,9 +279,9 @@ void edge_audit_close(struct edge *edge);
 /* --- edge_peer.c: what protocols need to know about this peer and its cluster */
 /* edge_is_strong returns whether the keys of a namespace are linearizable. */
 bool edge_is_strong(const struct edge *edge, struct slice ns);
-#define RESP_DATABASE_LAST 15 /* Redis has the databases 0 to 15 by default */
-/* edge_database_number returns N for the namespace dbN of a Redis database, and otherwise 0. */
-unsigned edge_database_number(struct slice ns);
+/* edge_database_number returns the number of the Redis database that a namespace is to an
+ * application, or to other clients if `app` is empty. It returns -1 if there is none. */
+int edge_database_number(const struct edge *edge, struct slice app, struct slice ns);
 /* edge_key_is_writable returns whether a client may write or delete a key. False: `fault`. */
 bool edge_key_is_writable(const struct edge *edge, struct slice ns, struct slice key,
                           struct edge_fault *fault);

@@ -11,16 +11,15 @@ bool edge_is_strong(const struct edge *edge, struct slice ns)
     return edge->config.ordered && edge->config.ordered(edge->config.context, ns);
 }
 
-unsigned edge_database_number(struct slice ns)
+int edge_database_number(const struct edge *edge, struct slice app, struct slice ns)
 {
-    for (unsigned number = 1; number <= RESP_DATABASE_LAST; number++) {
-        char name[16];
+    for (unsigned number = 0; number <= DATABASE_LAST; number++) {
+        struct label name = app_database(app, slice_text(edge->config.resp_ns), number);
 
-        (void)snprintf(name, sizeof name, "db%u", number);
-        if (slice_equal(slice_text(name), ns))
-            return number;
+        if (slice_equal(label_slice(&name), ns))
+            return (int)number;
     }
-    return 0;
+    return -1;
 }
 
 bool edge_key_is_writable(const struct edge *edge, struct slice ns, struct slice key,

@@ -113,7 +113,8 @@ void consul_own_checks_reply(struct edge_answer *answer, const struct result *re
 
     (void)result;
     for (uint32_t i = 0; i < catalog_count(own->catalog); i++)
-        if (catalog_at(own->catalog, i)->home == own->id8)
+        if (catalog_at(own->catalog, i)->home == own->id8 &&
+            edge_sees_service(answer->slot, catalog_at(own->catalog, i)->service.name))
             consul_checks(answer->edge, catalog_at(own->catalog, i), checks);
     if (catalog_node(own->catalog, own->id8))
         consul_checks(answer->edge, catalog_node(own->catalog, own->id8), checks);
@@ -183,7 +184,7 @@ void consul_worst_reply(struct edge_answer *answer, const struct result *result)
 
         if (service_name_compare(instance->service.name, name) != 0)
             break;
-        if (instance->home != own->id8)
+        if (instance->home != own->id8 || !edge_sees_service(answer->slot, name))
             continue;
         worst = health < worst ? health : worst;
         edge_json_add(body, agent_health(answer->edge, instance));
@@ -199,9 +200,12 @@ static const struct catalog_instance *agent_service(const struct edge *edge,
                                                     const struct http_slot *slot)
 {
     struct slice id = consul_ask_of(slot)->name;
+    const struct catalog_instance *instance = consul_live(edge, edge->config.id8, id);
 
-    return slice_equal(id, slice_text(CATALOG_NODE_ID)) ? NULL
-                                                        : consul_live(edge, edge->config.id8, id);
+    return instance && !slice_equal(id, slice_text(CATALOG_NODE_ID)) &&
+                   edge_sees_service(slot, instance->service.name)
+               ? instance
+               : NULL;
 }
 
 void consul_one_reply(struct edge_answer *answer, const struct result *result)

@@ -57,7 +57,7 @@ void consul_services_reply(struct edge_answer *answer, const struct result *resu
         const struct service *service = &instance->service;
         json_auto_t *kept = json_array();
 
-        if (consul_takes(answer, instance))
+        if (edge_sees_service(answer->slot, service->name) && consul_takes(answer, instance))
             consul_keep(answer, kept, consul_flat(answer->edge, instance));
         if (json_array_size(kept) > 0) {
             if (last.size == 0 || service_name_compare(last, service->name) != 0) {

@@ -50,9 +50,10 @@ static bool instance_is_of_other_agent(const struct edge_call *call,
 /* Returns the instance that has the id, or the check with the id; NULL if there is none. Sets
  * `is_doubtful` if it is at another peer, and a third peer has the id too or this peer had it. As
  * in Consul, a check id that this peer has twice belongs to the later registration. */
-static const struct catalog_instance *change_find(const struct edge_config *own, struct slice id,
+static const struct catalog_instance *change_find(const struct edge_call *call, struct slice id,
                                                   bool is_check, bool *is_doubtful)
 {
+    const struct edge_config *own = &call->edge->config;
     const struct catalog_instance *found = NULL, *local = NULL, *removed = NULL;
     bool has_several = false;
 
@@ -63,7 +64,9 @@ static const struct catalog_instance *change_find(const struct edge_config *own,
         const struct catalog_instance *usual =
             catalog_find(own->catalog, own->id8, slice_of(id.data + 8, id.size - 8));
 
-        if (usual && !(usual->flags & SERVICE_GONE) && service_has_check(usual->service.checks, id))
+        if (usual && !(usual->flags & SERVICE_GONE) &&
+            service_has_check(usual->service.checks, id) &&
+            edge_sees_service(call->slot, usual->service.name))
             return usual;
     }
     for (uint32_t i = 0; i < catalog_all(own->catalog); i++) {
@@ -71,6 +74,7 @@ static const struct catalog_instance *change_find(const struct edge_config *own,
         bool is_own = instance->home == own->id8, is_gone = instance->flags & SERVICE_GONE;
 
         if (instance->home == ROUTE_HOME || (is_gone && !is_own) ||
+            !edge_sees_service(call->slot, instance->service.name) ||
             !(is_check ? service_has_check(instance->service.checks, id)
                        : slice_equal(instance->id, id)))
             continue;
@@ -104,6 +108,7 @@ static enum edge_verdict change_begin(struct edge_call *call, enum service_step 
         return VERDICT_FAULT;
     *call->op = (struct op){.kind = OP_SERVICE, .service.step = step, .service.id = ask->name};
     call->slot->kind = OP_SERVICE;
+    call->slot->serves_apps = true; /* see change_find */
     return VERDICT_OP;
 }
 
@@ -117,7 +122,13 @@ static enum edge_verdict change_instance(struct edge_call *call, enum service_st
 
     if (change_begin(call, step) != VERDICT_OP)
         return VERDICT_FAULT;
-    found = change_find(own, call->op->service.id, false, &is_doubtful);
+    found = change_find(call, call->op->service.id, false, &is_doubtful);
+    if (!found && call->slot->app.size > 0) { /* the core would also find other services */
+        char id[SERVICE_ID_MAX + 1];
+
+        return edge_call_fault(call, PROBLEM_NOT_FOUND, "Unknown service ID \"",
+                               edge_text_copy(id, sizeof id, call->op->service.id), "\"");
+    }
     if (!found || found->home == own->id8) {
         edge_call_home(call, own->id8);
     } else if (is_doubtful || instance_has_default_id(found) ||
@@ -194,7 +205,7 @@ enum edge_verdict consul_beat(struct edge_call *call)
     call->parts[0] = call->parts[1];
     if (change_begin(call, SERVICE_BEAT) != VERDICT_OP)
         return VERDICT_FAULT;
-    found = change_find(&call->edge->config, call->op->service.id, true, &is_doubtful);
+    found = change_find(call, call->op->service.id, true, &is_doubtful);
     if (!found)
         return beat_lost(call);
     if (is_doubtful) {

@@ -10,8 +10,49 @@ static struct consul_edit *edit_of(const struct http_slot *slot)
 
 /* --- running a plan */
 
+/* A heartbeat names only its check, so an application must not take over the id of another. */
+static bool edit_takes_check(const struct edge_call *call, const struct service *service)
+{
+    const struct catalog *catalog = call->edge->config.catalog;
+
+    for (uint32_t i = 0; i < catalog_all(catalog); i++) {
+        const struct catalog_instance *other = catalog_any(catalog, i);
+        struct reader checks = reader_over(service->checks);
+        struct service_check check;
+
+        while (other->home == call->edge->config.id8 && !(other->flags & SERVICE_GONE) &&
+               !edge_sees_service(call->slot, other->service.name) &&
+               service_check_next(&checks, &check))
+            if (service_has_check(other->service.checks, check.id))
+                return true;
+    }
+    return false;
+}
+
+/* Returns whether a write concerns only an application's own service. False: call->fault. */
+static bool edit_is_allowed(struct edge_call *call)
+{
+    const struct op_service *write = &call->op->service;
+    const struct catalog_instance *old = consul_live(call->edge, write->home, write->id);
+    struct service service = {0};
+
+    if (call->slot->app.size == 0)
+        return true;
+    if (write->step != SERVICE_PUT || write->home != call->edge->config.id8 ||
+        !service_read(write->record, &service))
+        return edge_refuse(call->fault, PROBLEM_FORBIDDEN,
+                           "an application registers its service under /v1/agent");
+    if (edit_takes_check(call, &service))
+        return edge_refuse(call->fault, PROBLEM_CONFLICT,
+                           "another service at this peer has a check with this id");
+    return edge_may_use_service(call, service.name) &&
+           (!old || edge_sees_service(call->slot, old->service.name) ||
+            edge_refuse(call->fault, PROBLEM_CONFLICT, SERVICE_ID_TAKEN));
+}
+
 static enum edge_verdict edit_plan(struct edge_call *call, struct consul_edit *edit)
 {
+    enum edge_verdict verdict;
     json_auto_t *json = edit->ask.name.size > 0 /* the path says everything */
                             ? json_object()
                             : edge_json_read(call, slice_of(edit->body, edit->body_size));
@@ -19,7 +60,8 @@ static enum edge_verdict edit_plan(struct edge_call *call, struct consul_edit *e
     if (!json)
         return VERDICT_FAULT;
     *call->op = (struct op){.kind = OP_SERVICE, .service.step = SERVICE_PUT};
-    return edit->plan(call, edit, json);
+    verdict = edit->plan(call, edit, json);
+    return verdict != VERDICT_OP || edit_is_allowed(call) ? verdict : VERDICT_FAULT;
 }
 
 static bool edit_next(struct flow *flow, const struct result *result)
@@ -53,6 +95,7 @@ enum edge_verdict consul_edit(struct edge_call *call, struct slice body, consul_
     free(call->slot->route_data);
     call->slot->route_data = edit;
     call->slot->kind = OP_SERVICE;
+    call->slot->serves_apps = true; /* see edit_is_allowed */
     edit->edge = call->edge;
     edit->plan = plan;
     edit->body_size = body.size;
@@ -237,6 +280,7 @@ enum edge_verdict consul_edit_drop(struct edge_call *call, uint64_t home, struct
         const struct catalog_instance *old = catalog_any(catalog, i);
 
         if (old->home != home || old->flags & SERVICE_GONE || slice_equal(old->id, except) ||
+            !edge_sees_service(call->slot, old->service.name) ||
             !service_has_check(old->service.checks, check))
             continue;
         consul_draft_open(&draft, home, old->id, &old->service);

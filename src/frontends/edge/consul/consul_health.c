@@ -81,8 +81,9 @@ void consul_checks_reply(struct edge_answer *answer, const struct result *result
 }
 
 /* The checks of one peer and of all it has registered. */
-static json_t *checks_at(const struct edge *edge, uint64_t id8)
+static json_t *checks_at(const struct edge_answer *answer, uint64_t id8)
 {
+    const struct edge *edge = answer->edge;
     const struct catalog *catalog = edge->config.catalog;
     enum health best = HEALTH_CRITICAL;
     const struct catalog_peer *peer = catalog_peer(catalog, id8);
@@ -91,7 +92,7 @@ static json_t *checks_at(const struct edge *edge, uint64_t id8)
     catalog_each (instance, catalog) {
         enum health health;
 
-        if (instance->home != id8)
+        if (instance->home != id8 || !edge_sees_service(answer->slot, instance->service.name))
             continue;
         health = catalog_health(catalog, instance);
         best = health > best ? health : best;
@@ -113,7 +114,7 @@ void consul_state_reply(struct edge_answer *answer, const struct result *result)
 
     (void)result;
     while ((home = consul_home_next(answer->edge, &at, true))) {
-        all = consul_home_matches(answer, home) ? checks_at(answer->edge, home) : NULL;
+        all = consul_home_matches(answer, home) ? checks_at(answer, home) : NULL;
         json_array_foreach (all, i, check) {
             const char *status = json_string_value(json_object_get(check, "Status"));
 
@@ -132,6 +133,6 @@ void consul_node_checks_reply(struct edge_answer *answer, const struct result *r
 
     (void)result;
     if (home)
-        checks_keep(answer, body, checks_at(answer->edge, home));
+        checks_keep(answer, body, checks_at(answer, home));
     consul_show(answer, body);
 }

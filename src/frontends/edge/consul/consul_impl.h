@@ -101,7 +101,7 @@ json_t *consul_services_of(const struct edge_answer *answer, uint64_t id8);
 /* consul_index tells the last change of a service, of a name that is empty: of any. */
 static inline uint64_t consul_index(const struct edge_answer *answer, struct slice name)
 {
-    return catalog_changed(answer->edge->config.catalog, name);
+    return catalog_changed(answer->edge->config.catalog, name.size > 0 ? name : answer->slot->app);
 }
 
 /* --- consul_catalog.c, consul_health.c, consul_agent.c: routes */

@@ -27,6 +27,12 @@ struct consul_ask *consul_keys_begin(struct edge_call *call)
 
     if (!ask)
         return NULL;
+    if (call->slot->app.size > 0) {
+        ask->keys.app_ns = app_namespace(call->slot->app, APP_KEYS);
+        ns = label_slice(&ask->keys.app_ns);
+    }
+    (void)snprintf(ask->keys.sessions, sizeof ask->keys.sessions, "%.*s" CONSUL_SESSIONS,
+                   (int)ask->keys.app_ns.size, ask->keys.app_ns.text);
     if (ns.size == 0)
         return edge_call_null(call, PROBLEM_NOT_READY, "the peer has not joined its cluster yet");
     /* The core ends a wait up to 1/16 early, but Consul never does. */

@@ -35,7 +35,8 @@ struct consul_memory {
 #define CONSUL_META_MAX 48u        /* bytes that consul_entry_meta writes */
 #define CONSUL_UUID_TEXT 37u       /* bytes of a session id as text, with the terminator */
 #define CONSUL_SESSIONS "session/" /* the prefix of their keys in SESSIONS_NAMESPACE */
-#define CONSUL_RECORD_NAME 48u     /* bytes of a key in that namespace, with the terminator */
+#define CONSUL_RECORD_NAME                                                                         \
+    (48u + NAME_SIZE_MAX)          /* bytes of a key in that namespace, with the terminator */
 #define CONSUL_DELAY_MAX_MS 60000u /* Consul shortens longer lock delays to this */
 
 struct consul_ask;
@@ -92,8 +93,10 @@ enum consul_turn { TURN_READ, TURN_LAST };
 /* The state of a request for keys or sessions. */
 struct consul_keys {
     struct flow flow;
-    struct edge *edge; /* borrowed */
-    struct op read;    /* sent first, and again after a wait; it has the namespace lock, if any */
+    struct edge *edge;   /* borrowed */
+    struct label app_ns; /* of an application's keys; empty for other clients */
+    char sessions[CONSUL_RECORD_NAME - CONSUL_UUID_TEXT + 1]; /* how their names begin */
+    struct op read; /* sent first, and again after a wait; it has the namespace lock, if any */
     enum consul_turn turn;
     enum edge_problem problem; /* why the request has failed, if no result says so */
     const char *detail;

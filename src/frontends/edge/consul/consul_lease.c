@@ -5,6 +5,8 @@
  *                "delay"    LEASE_DELAY, which outlasts the session by its lock delay
  *   delay/HASH   "delay"    LEASE_DELAY: no session can acquire the key yet
  *
+ * The names of an application's tables also contain its namespace.
+ *
  * No lease is shorter than a second, and none expires exactly on time. LEASE_DELAY is therefore a
  * second longer than the delay, and the delay is over when only that second remains. */
 #include <inttypes.h>
@@ -30,18 +32,20 @@ static struct table_range lease_entry(const char *name)
     return (struct table_range){.from = slice_text(name)};
 }
 
-static struct slice lease_session_name(const struct consul_id *id, char name[CONSUL_RECORD_NAME])
+static struct slice lease_session_name(const struct consul_keys *keys, const struct consul_id *id,
+                                       char name[CONSUL_RECORD_NAME])
 {
     char text[CONSUL_UUID_TEXT];
 
-    (void)snprintf(name, CONSUL_RECORD_NAME, CONSUL_SESSIONS "%s", consul_id_text(id, text));
+    (void)snprintf(name, CONSUL_RECORD_NAME, "%s%s", keys->sessions, consul_id_text(id, text));
     return slice_text(name);
 }
 
-static struct slice lease_delay_name(struct slice key, char name[CONSUL_RECORD_NAME])
+static struct slice lease_delay_name(const struct consul_keys *keys, struct slice key,
+                                     char name[CONSUL_RECORD_NAME])
 {
-    (void)snprintf(name, CONSUL_RECORD_NAME, "delay/%016" PRIx64,
-                   hash_xxh64(0, key.data, key.size));
+    (void)snprintf(name, CONSUL_RECORD_NAME, "delay/%.*s%016" PRIx64, (int)keys->app_ns.size,
+                   keys->app_ns.text, hash_xxh64(0, key.data, key.size));
     return slice_text(name);
 }
 
@@ -159,7 +163,8 @@ bool consul_lease_create(struct flow *flow, const struct consul_id *id, flow_ste
     free(text);
     session->id = *id;
     session->done = done;
-    return lease_send(flow, &request, lease_session_name(id, session->name), lease_changed);
+    return lease_send(flow, &request, lease_session_name(consul_keys_of(flow), id, session->name),
+                      lease_changed);
 }
 
 bool consul_lease_renew(struct flow *flow, flow_step *done)
@@ -277,8 +282,8 @@ bool consul_lease_read(struct flow *flow, const struct consul_id *id, flow_step 
 {
     struct consul_keys *keys = consul_keys_of(flow);
     struct consul_session *session = &keys->session;
-    struct op op =
-        consul_get_op(keys, slice_text(SESSIONS_NAMESPACE), lease_session_name(id, session->name));
+    struct op op = consul_get_op(keys, slice_text(SESSIONS_NAMESPACE),
+                                 lease_session_name(keys, id, session->name));
 
     lease_forget(session);
     keys->session_reads++;
@@ -309,7 +314,8 @@ bool consul_lease_remember(struct flow *flow, struct slice key, flow_step *step)
     lease_begin(keys, &request, key.size);
     lease_if_exists(&request, TABLE_GREATER);
     lease_put_key(&request, consul_record_number(session->record, "ttl_ms") > 0, key);
-    return lease_send(flow, &request, lease_session_name(&session->id, session->name), step);
+    return lease_send(flow, &request,
+                      lease_session_name(consul_keys_of(flow), &session->id, session->name), step);
 }
 
 void consul_lease_require(struct consul_keys *keys, const struct consul_id *id, bool has_ttl,
@@ -324,7 +330,7 @@ void consul_lease_require(struct consul_keys *keys, const struct consul_id *id, 
     lease_if_exists(&request, TABLE_GREATER);
     for (uint32_t i = 0; i < count; i++)
         lease_put_key(&request, has_ttl, names[i]);
-    lease_add_part(keys, &request, lease_session_name(id, name));
+    lease_add_part(keys, &request, lease_session_name(keys, id, name));
     free(buffer);
 }
 
@@ -342,8 +348,8 @@ bool consul_delay_read(struct flow *flow, struct slice key, flow_step *step)
     table_build_op(&request,
                    &(struct table_op){.kind = TABLE_GET, .range = lease_entry(ENTRY_DELAY)});
     return lease_send(flow, &request,
-                      key.size > 0 ? lease_delay_name(key, name)
-                                   : lease_session_name(&keys->session.id, name),
+                      key.size > 0 ? lease_delay_name(keys, key, name)
+                                   : lease_session_name(keys, &keys->session.id, name),
                       step);
 }
 
@@ -373,7 +379,7 @@ void consul_delay_start(struct consul_keys *keys, struct slice key, uint32_t ms)
     table_build_begin(&request, buffer, sizeof buffer);
     table_build_then(&request);
     lease_put_delay(&request, ms);
-    lease_add_part(keys, &request, lease_delay_name(key, name));
+    lease_add_part(keys, &request, lease_delay_name(keys, key, name));
 }
 
 void consul_delay_require(struct consul_keys *keys, struct slice key, uint64_t revision)
@@ -388,5 +394,5 @@ void consul_delay_require(struct consul_keys *keys, struct slice key, uint64_t r
                                                        .relation = TABLE_LESS,
                                                        .number = revision + 1});
     table_build_then(&request);
-    lease_add_part(keys, &request, lease_delay_name(key, name));
+    lease_add_part(keys, &request, lease_delay_name(keys, key, name));
 }

@@ -174,9 +174,12 @@ enum edge_verdict consul_wait(struct edge_call *call, bool is_of_one, const char
 
     if (!ask || !consul_filter_check(call->fault, ask->filter, fields))
         return VERDICT_FAULT;
+    call->slot->serves_apps = true; /* the reply shows only what edge_sees_service allows */
+    if (is_of_one && !edge_may_use_service(call, ask->name))
+        return VERDICT_FAULT;
     *call->op = (struct op){.kind = OP_SERVICE,
                             .service.step = SERVICE_WAIT,
-                            .service.name = is_of_one ? ask->name : SLICE_NONE,
+                            .service.name = is_of_one ? ask->name : call->slot->app,
                             .service.known_change = ask->index,
                             .service.is_global = true};
     call->slot->kind = OP_SERVICE;

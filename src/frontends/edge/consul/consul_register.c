@@ -19,6 +19,7 @@ enum edge_verdict consul_register(struct edge_call *call)
         return VERDICT_FAULT;
     *call->op = (struct op){.kind = OP_SERVICE, .service.step = SERVICE_PUT};
     call->slot->kind = OP_SERVICE;
+    call->slot->serves_apps = true; /* consul_edit checks each write */
     return VERDICT_OP;
 }
 
@@ -296,6 +297,8 @@ static enum edge_verdict register_check_plan(struct edge_call *call, struct cons
     if (json_string_length(consul_field(json, "Name")) == 0)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "Missing check name");
     old = consul_live(call->edge, home, owner);
+    if (old && !edge_sees_service(call->slot, old->service.name))
+        old = NULL;
     if (!old && service.size > 0)
         return edge_call_fault(call, PROBLEM_NOT_FOUND, "ServiceID \"",
                                edge_text_copy(name, sizeof name, service),

@@ -215,7 +215,10 @@ json_t *consul_services_of(const struct edge_answer *answer, uint64_t id8)
     json_t *services = json_object();
 
     catalog_each (instance, catalog) {
-        json_auto_t *row = instance->home == id8 ? consul_service(answer->edge, instance) : NULL;
+        json_auto_t *row =
+            instance->home == id8 && edge_sees_service(answer->slot, instance->service.name)
+                ? consul_service(answer->edge, instance)
+                : NULL;
 
         if (row && consul_filter_fits(consul_ask_of(answer->slot)->filter, row))
             (void)json_object_setn(services, (const char *)instance->id.data, instance->id.size,

@@ -197,7 +197,7 @@ static bool session_page(struct flow *flow)
     struct consul_keys *keys = consul_keys_of(flow);
     struct op op = {.kind = OP_LIST,
                     .ns = slice_text(SESSIONS_NAMESPACE),
-                    .list = {.prefix = slice_text(CONSUL_SESSIONS),
+                    .list = {.prefix = slice_text(keys->sessions),
                              .after = slice_of(keys->last, keys->last_size),
                              .limit = SESSIONS_PAGE}};
 
@@ -218,7 +218,7 @@ static bool session_next(struct flow *flow)
     }
     if (keys->last_size > 0)
         return session_page(flow);
-    return session_answer(flow, consul_list_index(ask), slice_text(CONSUL_SESSIONS));
+    return session_answer(flow, consul_list_index(ask), slice_text(keys->sessions));
 }
 
 static bool session_add(struct flow *flow, const struct result *result)
@@ -247,7 +247,7 @@ static bool session_listed(struct flow *flow, const struct result *result)
 {
     struct buffer *ids = &((struct http_slot *)flow->context)->base.body;
     struct consul_keys *keys = consul_keys_of(flow);
-    size_t start = strlen(CONSUL_SESSIONS);
+    size_t start = strlen(keys->sessions);
 
     if (result->status != STATUS_OK)
         return false;

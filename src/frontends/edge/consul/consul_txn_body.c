@@ -244,12 +244,8 @@ static bool body_verbs(struct edge_call *call, const json_t *list, struct consul
 static void body_scope(struct edge_call *call)
 {
     struct consul_keys *keys = &consul_ask_of(call->slot)->keys;
-    const struct token *token = call->token;
-    size_t start = keys->read.ns.size + 1;
 
-    if (token && token->prefix_size > start)
-        keys->txn->scope =
-            edge_call_copy(call, slice_of(token->prefix + start, token->prefix_size - start));
+    keys->txn->scope = edge_call_copy(call, token_key_prefix(call->token, keys->read.ns));
     *call->op = consul_get_op(keys, keys->read.ns, keys->txn->scope);
 }
 

@@ -168,6 +168,8 @@ static bool edge_auth_scope(struct edge_call *call)
             call->fault, PROBLEM_NOT_READY,
             "the peer cannot check the token's expiry until it has compared its clock "
             "with other peers");
+    if (token_app(call->token).size > 0 && call->slot->app.size == 0)
+        call->slot->app = edge_call_copy(call, token_app(call->token));
     if (edge_auth_permits(scope, scopes, call->fault))
         return true;
     if (scopes == 0 && edge_auth_is_pending(&call->edge->config) &&
@@ -184,11 +186,13 @@ enum edge_verdict edge_auth_reach(struct edge_call *call, enum edge_verdict verd
     const struct op *op = call->op;
 
     if (verdict == VERDICT_FAULT || !call->token ||
-        token_covers(call->token, op->ns, op_key_prefix(op)))
+        edge_auth_covers(call->edge, call->token, op->ns, op_key_prefix(op)) ||
+        (call->slot->serves_apps && call->slot->app.size > 0))
         return verdict;
     if (call->slot->is_batch || op->kind == OP_SQL || op->kind == OP_ROLLBACK)
         return verdict; /* each operation or namespace is checked later */
-    return edge_call_fault(call, PROBLEM_FORBIDDEN, "this token is limited to certain keys, and ",
+    return edge_call_fault(call, PROBLEM_FORBIDDEN, "this token is limited to ",
+                           call->slot->app.size > 0 ? "an application" : "certain keys", ", and ",
                            op->ns.size > 0 ? "does not allow access to these keys"
                                            : "this request concerns the whole cluster");
 }

@@ -42,18 +42,26 @@ enum edge_verdict edge_certs_list(struct edge_call *call)
 {
     struct certs_flow *flow = cert_flow(call, sizeof *flow);
 
-    if (!flow)
+    if (!flow || !edge_query_flag(call, "secrets", &call->slot->shows_secrets))
         return VERDICT_FAULT;
+    if (call->slot->shows_secrets && !edge_auth_is_admin(call))
+        return edge_call_fault(call, PROBLEM_FORBIDDEN, "this token lacks the scope admin");
     certs_sync(flow, false);
     call->slot->kind = OP_LIST;
     return edge_call_flow(call, &flow->flow);
 }
 
-static void cert_show(void *by_name, const struct cert_view *view)
+struct cert_listing {
+    json_t *by_name;
+    const struct certs *exporter; /* NULL: no chains and keys are shown */
+};
+
+static void cert_show(void *context, const struct cert_view *view)
 {
+    const struct cert_listing *listing = context;
     static const char *const states[CERT_STATES] = {"valid", "expiring", "expired", "pending"};
 
-    edge_json_put(by_name, view->name,
+    edge_json_put(listing->by_name, view->name,
                   json_pack("{s:s, s:s, s:s, s:o, s:o, s:s?, s:i, s:s?, s:o}", "name", view->name,
                             "source", view->is_manual ? "manual" : "acme", "state",
                             states[view->state], "not_before",
@@ -61,6 +69,12 @@ static void cert_show(void *by_name, const struct cert_view *view)
                             edge_json_time_or_null(view->not_after_ms), "issuer", view->issuer,
                             "failures", (int)view->failures, "error", view->error, "next_attempt",
                             edge_json_time_or_null(view->next_attempt_ms)));
+    if (listing->exporter && view->chain[0]) {
+        json_t *row = json_object_get(listing->by_name, view->name);
+
+        edge_json_put(row, "chain", json_string(view->chain));
+        edge_json_put(row, "key", certs_export_key(listing->exporter, view));
+    }
 }
 
 static int cert_compare(const void *a, const void *b)
@@ -70,6 +84,7 @@ static int cert_compare(const void *a, const void *b)
 
 void edge_certs_list_reply(struct edge_answer *answer, const struct result *result)
 {
+    struct certs *certs = ((struct certs_flow *)answer->slot->route_data)->certs;
     json_auto_t *by_name = NULL;
     json_t *rows, *row;
     const char **names, *name;
@@ -79,7 +94,8 @@ void edge_certs_list_reply(struct edge_answer *answer, const struct result *resu
         return;
     by_name = json_object();
     rows = json_array();
-    certs_each(((struct certs_flow *)answer->slot->route_data)->certs, cert_show, by_name);
+    certs_each(certs, cert_show,
+               &(struct cert_listing){by_name, answer->slot->shows_secrets ? certs : NULL});
     names = malloc(json_object_size(by_name) * sizeof *names + 1);
     ensure(names);
     json_object_foreach (by_name, name, row)
@@ -104,10 +120,14 @@ enum edge_verdict edge_certs_add_body(struct edge_call *call, struct slice body)
     struct certs_add *add = call->slot->route_data;
     json_auto_t *request = edge_json_read(call, body);
     const char *chain, *key, *error;
+    int is_authority = 0;
 
     if (!request)
         return VERDICT_FAULT;
-    error = json_unpack(request, "{s:s, s:s !}", "chain", &chain, "key", &key) == 0
+    add->mode =
+        json_is_true(json_object_get(request, "authority")) ? CERT_ADD_AUTHORITY : CERT_ADD_NAMES;
+    error = json_unpack(request, "{s:s, s:s, s?b !}", "chain", &chain, "key", &key, "authority",
+                        &is_authority) == 0
                 ? certs_add(add, slice_text(chain), slice_text(key))
                 : "the body must have `chain` and `key`, both as PEM text";
     if (error)

@@ -177,6 +177,11 @@ void edge_call_home(struct edge_call *call, uint64_t id8);
 struct catalog_instance;
 bool edge_instance_has_moved(const struct catalog_instance *removed,
                              const struct catalog_instance *live);
+/* edge_sees_service returns whether a request may know of a service: an application has only its
+ * own. edge_may_use_service also sets call->fault, and declares that the route makes this check. */
+bool edge_sees_service(const struct http_slot *slot, struct slice name);
+bool edge_may_use_service(struct edge_call *call, struct slice name);
+#define SERVICE_ID_TAKEN "another service has an instance with this id at this peer"
 /* edge_instance_missing sets a 404 for an id that only `other`, at another peer, has. */
 void edge_instance_missing(struct edge_call *call, const char *what, struct slice id,
                            const struct catalog_instance *other);
@@ -288,5 +293,11 @@ void edge_certs_add_audit(struct edge_conn *conn, const struct http_slot *slot);
 void edge_certs_add_reply(struct edge_answer *answer, const struct result *result);
 enum edge_verdict edge_certs_remove(struct edge_call *call);
 void edge_certs_remove_reply(struct edge_answer *answer, const struct result *result);
+
+/* edge_kv_kind sets the kind of a request's op. */
+static inline void edge_kv_kind(struct edge_call *call, enum op_kind kind)
+{
+    call->op->kind = call->slot->kind = kind;
+}
 
 #endif

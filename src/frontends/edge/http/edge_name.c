@@ -49,6 +49,21 @@ bool edge_instance_has_moved(const struct catalog_instance *removed,
            !(address_parse_host(host, &address) && address_is_loopback(&address));
 }
 
+bool edge_sees_service(const struct http_slot *slot, struct slice name)
+{
+    return slot->app.size == 0 || service_name_compare(slot->app, name) == 0;
+}
+
+bool edge_may_use_service(struct edge_call *call, struct slice name)
+{
+    char app[APP_NAME_MAX + 1];
+
+    call->slot->serves_apps = true;
+    return edge_sees_service(call->slot, name) ||
+           edge_refuse(call->fault, PROBLEM_FORBIDDEN, "this token is limited to the service ",
+                       edge_text_copy(app, sizeof app, call->slot->app));
+}
+
 void edge_instance_missing(struct edge_call *call, const char *what, struct slice id,
                            const struct catalog_instance *other)
 {

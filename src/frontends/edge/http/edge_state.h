@@ -161,6 +161,8 @@ struct http_slot {
     bool is_batch;                     /* its body is a list of operations */
     bool sends_msgpack, wants_msgpack; /* where others have JSON */
     bool has_long_reals; /* a score in the JSON response needs EDGE_DIGITS_EXACT digits */
+    bool serves_apps;    /* the route itself keeps an application to its own service */
+    bool shows_secrets;  /* secrets=true, which a backup uses */
     bool is_mute;        /* a stream that says nothing while nothing happens */
     unsigned part;       /* it is operation number so many of a batch, 0: a request of its own */
     enum edge_form form;
@@ -178,6 +180,7 @@ struct http_slot {
     struct slice type, meta;        /* of a write, in `text` */
     struct slice md5;               /* Content-MD5 of a write, in `text` */
     struct slice range, if_range;   /* of a GET, in `text` */
+    struct slice app;               /* the application of the token, in `text` */
     struct slice origin;            /* of a page that may call, in `text` */
     struct slice tags;              /* of If-None-Match, in `text` */
     uint64_t at_ms;                 /* the parameter `at` */

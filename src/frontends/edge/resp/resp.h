@@ -164,6 +164,7 @@ struct resp_slot {
     bool has_counted_error; /* the last command of its script failed, and INFO has counted that */
     instant asked;          /* when it began */
     void *asked_for;        /* owned; the state of a command that has several steps */
+    uint8_t *channels;      /* owned; an application's channel names for the op in flight */
 };
 
 /* A client's connection. */
@@ -176,6 +177,7 @@ struct resp {
     instant ended;           /* since when */
     bool is_admin;           /* AUTH showed the token of the file */
     uint64_t token;          /* or one of these, 0: none */
+    struct label app;        /* the application of that token; empty: none */
     enum resp_multi multi;
     struct resp_queue *queue;     /* owned; NULL: nothing is queued or watched */
     struct resp_run *run;         /* owned; NULL unless the command in flight is made of others */
@@ -230,6 +232,18 @@ static inline struct resp *resp_of(const struct edge_conn *conn)
 static inline struct slice resp_ns(const struct resp *resp)
 {
     return slice_of(resp->ns, resp->ns_size);
+}
+/* resp_database returns the namespace that a database number means to this client. */
+static inline struct label resp_database(const struct resp *resp, unsigned number)
+{
+    return app_database(label_slice(&resp->app), slice_text(resp->base.edge->config.resp_ns),
+                        number);
+}
+/* resp_use selects a namespace. */
+static inline void resp_use(struct resp *resp, struct slice ns)
+{
+    memcpy(resp->ns, ns.data, ns.size);
+    resp->ns_size = (uint8_t)ns.size;
 }
 static inline struct resp_slot *resp_slot_at(const struct edge_ring *ring, uint32_t number)
 {
@@ -464,6 +478,8 @@ bool resp_may_also(struct resp_call *call, enum edge_scope scope);
 /* resp_may_for_all is resp_may_also for something that is shared by all clients, which a token with
  * a prefix may not use. */
 bool resp_may_for_all(struct resp_call *call, enum edge_scope scope);
+/* resp_may_listen is the same for channels and tracking, of which an application has its own. */
+bool resp_may_listen(struct resp_call *call, enum edge_scope scope);
 /* resp_may_in_script tells whether a client's script may call a command, which needs the same
  * rights as outside a script. call->command is NULL if it is not in the table. False: call->fault.
  */
@@ -481,6 +497,12 @@ bool resp_covers(const struct resp_call *call, struct slice key);
 bool resp_key_prefix(const struct resp_call *call, struct slice *prefix);
 /* resp_reaches tells whether its token is for the keys of call->op; false: call->fault. */
 bool resp_reaches(struct resp_call *call);
+/* resp_enter_app makes a client one of this application, or of none, and selects its database 0. */
+void resp_enter_app(struct resp *resp, struct slice app);
+/* resp_scope_channels prefixes the channel names in an application's op. False: call->fault.
+ * resp_channel removes that prefix from a name in a result. */
+bool resp_scope_channels(struct resp_call *call);
+struct slice resp_channel(const struct resp *resp, struct slice name);
 
 /* --- resp_page.c: sets and hashes that hold nothing */
 #define RESP_COLLECTIONS (1u << TYPE_SET | 1u << TYPE_MAP)

@@ -78,7 +78,7 @@ static void acl_read(const struct resp_call *call, struct acl_rules *rules)
         (void)snprintf(rules->keys, sizeof rules->keys, "~%.*s*",
                        (int)(token->prefix + token->prefix_size - slash - 1),
                        (const char *)slash + 1);
-    rules->channels = is_partial ? "" : "&*";
+    rules->channels = is_partial && call->resp->app.size == 0 ? "" : "&*";
     rules->commands =
         !token || (token->scopes & (TOKEN_WRITE | TOKEN_ADMIN)) ? "+@all" : "+@all -@write";
 }

@@ -178,6 +178,7 @@ struct transfer {
 static bool transfer_read(struct resp_call *call, struct transfer *transfer)
 {
     struct slice database = call->args[2];
+    struct label ns;
     int64_t number;
 
     *transfer = (struct transfer){.is_move = call->command->name[0] == 'm'};
@@ -197,12 +198,10 @@ static bool transfer_read(struct resp_call *call, struct transfer *transfer)
         return true;
     if (!resp_number(call, database, &number))
         return false;
-    if (number < 0 || number > RESP_DATABASE_LAST)
+    if (number < 0 || number > DATABASE_LAST)
         return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "DB index is out of range");
-    if (number == 0)
-        (void)snprintf(transfer->ns, sizeof transfer->ns, "%s", call->conn->edge->config.resp_ns);
-    else
-        (void)snprintf(transfer->ns, sizeof transfer->ns, "db%d", (int)number);
+    ns = resp_database(call->resp, (unsigned)number);
+    memcpy(transfer->ns, ns.text, ns.size);
     return true;
 }
 

@@ -38,9 +38,14 @@ enum status resp_show(struct edge_conn *conn, struct slice text)
     if (!edge_auth_token(conn->edge, text, &token))
         return token || edge_auth_is_pending(&conn->edge->config) ? STATUS_NOT_READY
                                                                   : STATUS_MISSING;
+    if (!slice_equal(token_app(token), label_slice(&resp_of(conn)->app)) &&
+        (resp_of(conn)->listens + resp_of(conn)->shards > 0 || resp_of(conn)->track))
+        return STATUS_CONFLICT;
     resp_of(conn)->is_admin = !token;
     resp_of(conn)->token = token ? token_id(token) : 0;
     conn->writer = token ? token_writer(token) : 0;
+    if (!slice_equal(token_app(token), label_slice(&resp_of(conn)->app)))
+        resp_enter_app(resp_of(conn), token_app(token));
     return STATUS_OK;
 }
 
@@ -98,9 +103,14 @@ bool resp_may_for_all(struct resp_call *call, enum edge_scope scope)
         return false;
     if (!token || token->prefix_size == 0)
         return true;
-    return edge_refuse(
-        call->fault, PROBLEM_FORBIDDEN,
-        "this token is limited to a key prefix, and this command affects all keys or clients");
+    return edge_refuse(call->fault, PROBLEM_FORBIDDEN, "this token is limited to ",
+                       call->resp->app.size > 0 ? "an application" : "a key prefix",
+                       ", and this command affects all keys or clients");
+}
+
+bool resp_may_listen(struct resp_call *call, enum edge_scope scope)
+{
+    return call->resp->app.size > 0 ? resp_may_also(call, scope) : resp_may_for_all(call, scope);
 }
 
 bool resp_may(struct resp_call *call)
@@ -115,8 +125,9 @@ bool resp_may(struct resp_call *call)
         return true;
     if (scopes == 0)
         return auth_is_public(call) || resp_may_also(call, SCOPE_READ);
-    if (auth_is(call, "publish", NULL) || auth_is(call, "spublish", NULL) ||
-        auth_is(call, "script", "flush"))
+    if (auth_is(call, "publish", NULL) || auth_is(call, "spublish", NULL))
+        return resp_may_listen(call, SCOPE_WRITE);
+    if (auth_is(call, "script", "flush"))
         return resp_may_for_all(call, SCOPE_WRITE);
     if (auth_is(call, "config", "set") && !resp_may_for_all(call, SCOPE_WRITE))
         return false;
@@ -124,7 +135,7 @@ bool resp_may(struct resp_call *call)
         return (scopes & TOKEN_WRITE) || resp_may_also(call, SCOPE_READ);
     if (auth_is(call, "client", "tracking") &&
         !(call->count == 3 && resp_is_word(call->args[2], "off")))
-        return resp_may_for_all(call, SCOPE_READ);
+        return resp_may_listen(call, SCOPE_READ);
     return edge_auth_permits(command->scope, scopes, call->fault);
 }
 
@@ -136,14 +147,14 @@ bool resp_may_in_script(struct resp_call *call)
 }
 
 /* Tells whether a token is for all keys of a transaction. */
-static bool auth_covers(const struct token *token, struct slice request)
+static bool auth_covers(const struct edge *edge, const struct token *token, struct slice request)
 {
     struct reader in = reader_over(request);
     struct txn_part part;
     bool is_good = true;
 
     while (is_good && txn_part_take(&in, &part))
-        is_good = token_covers(token, part.ns, part.key);
+        is_good = edge_auth_covers(edge, token, part.ns, part.key);
     return is_good;
 }
 
@@ -176,14 +187,23 @@ bool resp_covers(const struct resp_call *call, struct slice key)
 
 bool resp_key_prefix(const struct resp_call *call, struct slice *prefix)
 {
-    size_t skipped = call->resp->ns_size + 1u; /* "ns/" */
     const struct token *token;
 
     (void)resp_scopes(call->conn, &token);
-    *prefix = token && token->prefix_size > skipped
-                  ? slice_of(token->prefix + skipped, token->prefix_size - skipped)
-                  : SLICE_NONE;
+    *prefix = token_key_prefix(token, resp_ns(call->resp));
     return resp_covers(call, *prefix);
+}
+
+/* Returns whether an op is one that applications may send although it is about no existing key. */
+static bool auth_allows_app(const struct resp_call *call, const struct token *token)
+{
+    const struct op *op = call->op;
+
+    if (op->kind == OP_SUBSCRIBE && op->subscribe.listen == LISTEN_KEYS)
+        return token_covers(token, op->ns, SLICE_NONE);
+    if (call->command->build == resp_select_build)
+        return token_covers(token, op->ns, SLICE_NONE);
+    return (auth_is_channel(op) && op->kind != OP_NOTIFY) || op->kind == OP_SPACE_LIST;
 }
 
 bool resp_reaches(struct resp_call *call)
@@ -206,12 +226,14 @@ bool resp_reaches(struct resp_call *call)
         (op->kind == OP_SPACE_GET && strcmp(call->command->name, "config") == 0) ||
         (op->kind == OP_LIST && strcmp(call->command->name, "flushall") == 0))
         return true;
+    if (token_app(token).size > 0 && auth_allows_app(call, token))
+        return true;
     if (auth_is_channel(op) && token && token->prefix_size > 0)
         return edge_refuse(call->fault, PROBLEM_FORBIDDEN,
                            "this token is limited to a key prefix, and cannot use channels");
     if (!token || (op_is_update(op, UPDATE_TXN) && op->kv.is_multi_row
-                       ? auth_covers(token, op->kv.body)
-                       : token_covers(token, op->ns, op_key_prefix(op))))
+                       ? auth_covers(call->conn->edge, token, op->kv.body)
+                       : edge_auth_covers(call->conn->edge, token, op->ns, op_key_prefix(op))))
         return true;
     return edge_refuse(call->fault, PROBLEM_FORBIDDEN,
                        "this token does not allow access to these keys");

@@ -84,6 +84,7 @@ static void clients_put_memory(struct edge_out *out, const struct resp *resp)
 static void clients_put(struct edge_out *out, const struct resp *resp, instant now)
 {
     struct resp_track_state track = resp_track_state(resp);
+    int database = edge_database_number(resp->base.edge, label_slice(&resp->app), resp_ns(resp));
     char address[ADDRESS_TEXT_MAX];
 
     clients_put_number(out, "id=", (int64_t)resp->number);
@@ -94,7 +95,7 @@ static void clients_put(struct edge_out *out, const struct resp *resp, instant n
     clients_put_number(out, " idle=", (int64_t)((now - resp->base.since) / INSTANT_S(1)));
     EDGE_PUT(out, " flags=");
     clients_put_flags(out, resp);
-    clients_put_number(out, " db=", edge_database_number(resp_ns(resp)));
+    clients_put_number(out, " db=", database < 0 ? 0 : database);
     EDGE_PUT(out, " ns=");
     edge_put(out, resp->ns, resp->ns_size);
     clients_put_number(out, " sub=", resp->listens - resp->patterns);
@@ -136,8 +137,10 @@ static struct resp *clients_next(struct resp_call *call, const struct clients_wi
 
     for (; at != head; at = at->next) {
         struct resp *resp = list_entry(at, struct resp, in_redis);
+        bool is_seen =
+            sees_all || (resp->app.size > 0 && label_equal(&resp->app, &call->resp->app));
 
-        if ((resp == call->resp || (sees_all && resp_is_connected(resp))) &&
+        if ((resp == call->resp || (is_seen && resp_is_connected(resp))) &&
             clients_fits(wish, resp, call->resp))
             return resp;
     }

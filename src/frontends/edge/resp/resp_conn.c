@@ -312,8 +312,7 @@ static bool resp_open(struct edge_conn *conn)
     resp->born = conn->now;
     list_init(&resp->in_redis);
     list_push_back(&peer->redis, &resp->in_redis);
-    resp->ns_size = (uint8_t)strlen(config->resp_ns);
-    memcpy(resp->ns, config->resp_ns, resp->ns_size);
+    resp_use(resp, slice_text(config->resp_ns));
     /* Ids differ between peers, so an id that is sent to the wrong peer names no client there. */
     resp->number = (config->id8 & ID_PEER_MASK) + ++peer->resp_clients;
     peer->stats.connections++;
@@ -323,6 +322,7 @@ static bool resp_open(struct edge_conn *conn)
 static void resp_release(struct edge_slot *slot)
 {
     free(((struct resp_slot *)slot)->asked_for);
+    free(((struct resp_slot *)slot)->channels);
 }
 
 static void *resp_start(struct edge *edge, const struct edge_listener *listener)

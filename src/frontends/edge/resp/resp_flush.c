@@ -21,7 +21,7 @@
 #define FLUSH_PAGE 1000u
 #define FLUSH_TXNS_MAX 3u /* for one database: clients may keep creating keys */
 
-#define FLUSH_DATABASES (RESP_DATABASE_LAST + 2) /* the numbered ones, and one selected by name */
+#define FLUSH_DATABASES (DATABASE_LAST + 2) /* the numbered ones, and one selected by name */
 
 enum flush_pass { PASS_UNCOVERED, PASS_STRONG, PASS_EVENTUAL };
 /* FLUSH_SYNC is a listing that succeeds only if a quorum agrees on which databases are strong.
@@ -128,12 +128,11 @@ static bool flush_open(struct resp_call *call, struct resp_flush *flush)
     if (flush->databases[0].pass == PASS_UNCOVERED)
         return false;
     edge_audit_begin(call->conn, is_all ? "flushall" : "flushdb", call->resp->token, SLICE_NONE);
-    edge_audit_target(call->conn, is_all ? SLICE_NONE : selected);
-    for (unsigned number = 0; is_all && number <= RESP_DATABASE_LAST; number++) {
-        char name[16];
+    edge_audit_target(call->conn, is_all ? label_slice(&call->resp->app) : selected);
+    for (unsigned number = 0; is_all && number <= DATABASE_LAST; number++) {
+        struct label ns = resp_database(call->resp, number);
 
-        (void)snprintf(name, sizeof name, "db%u", number);
-        flush_add(call, flush, slice_text(number == 0 ? call->conn->edge->config.resp_ns : name));
+        flush_add(call, flush, label_slice(&ns));
     }
     if (flush_add_strong(call, flush))
         for (flush->at = 0; flush->at < flush->count; flush->at++)

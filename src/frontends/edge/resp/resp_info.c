@@ -120,12 +120,15 @@ enum resp_verdict resp_stats_reset(struct resp_call *call)
 
 /* --- INFO */
 
-/* Returns whether the client has requested a section. */
+/* Returns whether the client has requested a section. Statistics count the commands of all clients,
+ * so an application gets none. */
 static bool info_has(const struct resp_call *call, const char *section)
 {
     bool is_default = strcmp(section, "commandstats") != 0,
          is_asked = call->count == 1 && is_default;
 
+    if (call->resp->app.size > 0 && strstr(section, "stats"))
+        return false;
     for (uint32_t i = 1; i < call->count; i++)
         is_asked |= resp_is_word(call->args[i], section) || resp_is_word(call->args[i], "all") ||
                     resp_is_word(call->args[i], "everything") ||
@@ -212,7 +215,8 @@ static void info_memory(struct edge_out *out, const struct resp_call *call,
     }
     for (unsigned i = 0; i < RESP_SCRIPTS_MAX; i++)
         scripts += resp_peer(call->conn->edge)->shared.scripts[i].text != NULL;
-    edge_put_number_header(out, "number_of_cached_scripts:", scripts);
+    if (call->resp->app.size == 0)
+        edge_put_number_header(out, "number_of_cached_scripts:", scripts);
     if (result && result->status == STATUS_OK) {
         for (uint32_t i = 0; i < result->spaces.count; i++)
             if (slice_equal(result->spaces.items[i].name, resp_ns(call->resp)))
@@ -235,7 +239,8 @@ static struct info_clients info_count_clients(const struct resp_call *call)
     list_each (const struct resp, resp, &resp_peer(call->conn->edge)->redis, in_redis) {
         struct resp_track_state track = resp_track_state(resp);
 
-        if (resp != call->resp && !resp_is_connected(resp))
+        if ((resp != call->resp && !resp_is_connected(resp)) ||
+            (call->resp->app.size > 0 && !label_equal(&resp->app, &call->resp->app)))
             continue;
         sum.connected++;
         sum.blocked += resp_is_blocked(resp);
@@ -335,12 +340,17 @@ static void info_commands(struct edge_out *out, struct edge *edge)
 }
 
 /* Database N is the namespace dbN, 0 that of resp.namespace. Empty: it has no number. */
-static struct slice info_database(const struct edge_config *config, struct slice ns)
+static struct slice info_database(const struct resp_call *call, struct slice ns)
 {
-    struct slice number;
+    struct slice app = label_slice(&call->resp->app), number;
 
-    if (slice_equal(ns, slice_text(config->resp_ns)))
+    if (app.size == 0 && slice_equal(ns, slice_text(call->conn->edge->config.resp_ns)))
         return slice_text("0");
+    if (app.size > 0 && edge_database_number(call->conn->edge, app, ns) < 0)
+        return SLICE_NONE;
+    if (app.size > 0)
+        return slice_of(ns.data + app.size + strlen(APP_DATABASE),
+                        ns.size - app.size - strlen(APP_DATABASE));
     if (!slice_has_prefix(ns, slice_text("db")) || ns.size < 3)
         return SLICE_NONE;
     number = slice_of(ns.data + 2, ns.size - 2);
@@ -350,12 +360,12 @@ static struct slice info_database(const struct edge_config *config, struct slice
     return number;
 }
 
-static void info_keyspace(struct edge_out *out, const struct edge_config *config,
+static void info_keyspace(struct edge_out *out, const struct resp_call *call,
                           const struct result *result)
 {
     EDGE_PUT(out, "# Keyspace\r\n");
     array_each (const struct result_space, space, result->spaces.items, result->spaces.count) {
-        struct slice database = info_database(config, space->name);
+        struct slice database = info_database(call, space->name);
         uint64_t count = space->expiring;
 
         if (database.size == 0 || space->keys == 0)
@@ -377,7 +387,6 @@ static void info_keyspace(struct edge_out *out, const struct edge_config *config
 
 RESP_RENDER(resp_info)
 {
-    const struct edge_config *config = &call->conn->edge->config;
     buffer_auto text = {.max = EDGE_REPLY_MAX};
     struct edge_out out;
 
@@ -410,7 +419,7 @@ RESP_RENDER(resp_info)
                                 ? "# Cluster\r\ncluster_enabled:1\r\n\r\n"
                                 : "# Cluster\r\ncluster_enabled:0\r\n\r\n");
     if (result && result->status == STATUS_OK && info_has(call, "keyspace"))
-        info_keyspace(&out, config, result);
+        info_keyspace(&out, call, result);
     if (edge_out_end(&out, 0))
         resp_put_bulk(call->out, buffer_slice(&text));
     return !text.data && out.is_full ? resp_fault(call, PROBLEM_OVERLOADED, "no memory")

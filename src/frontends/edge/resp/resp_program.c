@@ -197,7 +197,7 @@ static bool encode_head(struct encoder *encoder, bool is_audited)
            program_put(encoder->out, PROGRAM_HEAD,
                        (call->resp->is_resp3 ? PROGRAM_RESP3 : 0) |
                            (is_audited ? 0 : (uint64_t)AUDIT_BULK_KEYS << PROGRAM_DELETES_SHIFT) |
-                           (resp_may_for_all(call, SCOPE_WRITE) ? 0 : PROGRAM_NO_PUBLISH),
+                           (resp_may_listen(call, SCOPE_WRITE) ? 0 : PROGRAM_NO_PUBLISH),
                        prefix);
 }
 

@@ -211,8 +211,11 @@ RESP_RENDER(resp_subscribed)
         call->conn->is_subscriber = true;
         call->conn->edge->subscribers++;
     }
-    for (uint32_t i = 0; i < result->channels.count; i++)
-        pubsub_put_one(call, &result->channels.items[i].name, result->channels.items[i].count);
+    for (uint32_t i = 0; i < result->channels.count; i++) {
+        struct slice name = resp_channel(resp, result->channels.items[i].name);
+
+        pubsub_put_one(call, &name, result->channels.items[i].count);
+    }
     if (result->channels.count == 0 && result->status == STATUS_OK)
         pubsub_put_one(call, NULL, total);
     if (result->status == STATUS_OK)
@@ -249,8 +252,8 @@ bool resp_message(struct edge_conn *conn, const struct result *result)
     pubsub_put_head(&out, resp_of(conn), heard->kind == LISTEN_PATTERN ? 4 : 3);
     resp_put_text(&out, words[heard->kind]);
     if (heard->kind == LISTEN_PATTERN)
-        resp_put_bulk(&out, heard->pattern);
-    resp_put_bulk(&out, heard->channel);
+        resp_put_bulk(&out, resp_channel(resp_of(conn), heard->pattern));
+    resp_put_bulk(&out, resp_channel(resp_of(conn), heard->channel));
     resp_put_bulk(&out, heard->body);
     edge_push_end(conn, &out);
     return true;
@@ -321,7 +324,7 @@ RESP_RENDER(resp_pubsub)
         return resp_reply_number(call, result->channels.count);
     resp_put_count(call->out, result->channels.count * (word->is_counted ? 2u : 1u));
     for (uint32_t i = 0; i < result->channels.count; i++) {
-        resp_put_bulk(call->out, result->channels.items[i].name);
+        resp_put_bulk(call->out, resp_channel(call->resp, result->channels.items[i].name));
         if (word->is_counted)
             resp_put_number(call->out, result->channels.items[i].count);
     }
@@ -356,8 +359,7 @@ RESP_RENDER(resp_reset)
     resp->is_resp3 = resp->is_admin = false;
     resp->token = 0;
     call->conn->writer = 0;
-    resp->ns_size = (uint8_t)strlen(call->conn->edge->config.resp_ns);
-    memcpy(resp->ns, call->conn->edge->config.resp_ns, resp->ns_size);
+    resp_enter_app(resp, SLICE_NONE);
     EDGE_PUT(call->out, "+RESET\r\n");
     return RESP_DONE;
 }
@@ -409,4 +411,70 @@ const char *resp_notify_text(unsigned notify, char into[NOTIFY_TEXT])
             into[size++] = notify_letters[i].letter;
     into[size] = 0;
     return into;
+}
+
+/* --- applications. The core has one set of channels, so the names in an application's ops get a
+ * prefix, which its replies lose again. */
+
+/* Replaces one name, or a list of n x (size u32 | name), by a copy with prefixes. */
+static bool scope_names(struct resp_call *call, struct slice *names, bool is_list)
+{
+    struct label prefix = app_channel_prefix(label_slice(&call->resp->app));
+    struct reader in = reader_over(*names);
+    size_t count = !is_list, size;
+    struct writer out;
+
+    for (; is_list && reader_left(&in) > 0; count++)
+        (void)read_slice(&in, read_u32(&in));
+    size = names->size + count * prefix.size;
+    if (call->op->kind == OP_CHANNELS && size > CHANNELS_ASK_MAX)
+        return edge_refuse(call->fault, PROBLEM_TOO_LARGE, "too many channel names in one command");
+    free(call->slot->channels);
+    if (!(call->slot->channels = malloc(size + 1)))
+        return edge_refuse(call->fault, PROBLEM_OVERLOADED, "out of memory");
+    out = writer_over(call->slot->channels, size);
+    for (in = reader_over(*names); count-- > 0;) {
+        struct slice name = read_slice(&in, is_list ? read_u32(&in) : names->size);
+
+        if (prefix.size + name.size > CHANNEL_SIZE_MAX)
+            return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                               "a channel name is limited to 4096 bytes, including the name of "
+                               "the application");
+        if (is_list)
+            write_u32(&out, (uint32_t)(prefix.size + name.size));
+        write_slice(&out, label_slice(&prefix));
+        write_slice(&out, name);
+    }
+    *names = writer_done(&out);
+    return true;
+}
+
+bool resp_scope_channels(struct resp_call *call)
+{
+    struct op *op = call->op;
+
+    if (call->resp->app.size == 0)
+        return true;
+    if (op->kind == OP_PUBLISH)
+        return scope_names(call, &op->publish.channel, false);
+    if (op->kind == OP_SUBSCRIBE && op->subscribe.listen != LISTEN_KEYS) {
+        op->subscribe.app = label_slice(&call->resp->app);
+        return scope_names(call, &op->subscribe.names, true);
+    }
+    if (op->kind != OP_CHANNELS)
+        return true;
+    if (op->channels.is_count)
+        return scope_names(call, &op->channels.names, true);
+    if (op->channels.pattern.size == 0)
+        op->channels.pattern = slice_text("*");
+    return scope_names(call, &op->channels.pattern, false);
+}
+
+struct slice resp_channel(const struct resp *resp, struct slice name)
+{
+    struct label prefix = app_channel_prefix(label_slice(&resp->app));
+
+    return prefix.size > 0 && slice_has_prefix(name, label_slice(&prefix))
+               ? slice_of(name.data + prefix.size, name.size - prefix.size)
+               : name;
 }

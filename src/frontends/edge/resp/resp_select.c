@@ -8,18 +8,27 @@
  * then find, or lose. There is none behind the last one: it would stay without an order. */
 #include "resp_track.h"
 
-/* "0" is the configured namespace, "3" is "db3", anything else a name. */
+/* What SELECT is waiting for, in resp.last. An application's new database gets the history and the
+ * quota of its database 0. */
+enum select_phase { SELECT_BEGUN, SELECT_HAS_MODEL, SELECT_DONE };
+
+/* "0" is the configured namespace, "3" is "db3", anything else a name. An application has only
+ * numbers, and the result is empty for anything else. */
 static struct slice select_name(const struct resp_call *call, char text[NS_SIZE_MAX + 1])
 {
     struct slice name = call->args[1];
     bool is_number = name.size > 0 && name.size < NS_SIZE_MAX - 2;
+    struct label ns;
+    int64_t number;
 
+    if (resp_integer(name, &number) && number >= 0 && number <= DATABASE_LAST) {
+        ns = resp_database(call->resp, (unsigned)number);
+        return slice_of(memcpy(text, ns.text, ns.size), ns.size);
+    }
     for (size_t i = 0; i < name.size; i++)
         is_number = is_number && text_is_digit(name.data[i]);
-    if (resp_is_word(name, "0"))
-        return slice_text(call->conn->edge->config.resp_ns);
-    if (!is_number)
-        return name;
+    if (call->resp->app.size > 0 || !is_number)
+        return call->resp->app.size > 0 ? SLICE_NONE : name;
     memcpy(text, "db", 2);
     memcpy(text + 2, name.data, name.size);
     return slice_of(text, name.size + 2);
@@ -28,44 +37,58 @@ static struct slice select_name(const struct resp_call *call, char text[NS_SIZE_
 /* Returns whether SELECT names a numbered database that should be strong and is not. */
 static bool select_is_new(const struct resp_call *call, struct slice name, int64_t *number)
 {
-    const struct edge_config *config = &call->conn->edge->config;
+    const struct edge *edge = call->conn->edge;
 
-    return config->awaited && resp_integer(call->args[1], number) && *number != 0 &&
-           !config->ordered(config->context, name);
+    return (edge->config.awaited || call->resp->app.size > 0) &&
+           resp_integer(call->args[1], number) && *number != 0 && !edge_is_strong(edge, name);
 }
 
 RESP_BUILD(resp_select_build)
 {
+    const struct edge_resp_work *work = &call->slot->resp;
     char text[NS_SIZE_MAX + 1];
     struct slice name = select_name(call, text);
-    int64_t number;
+    struct label first = resp_database(call->resp, 0);
+    bool needs_model = call->resp->app.size > 0 && work->last == SELECT_BEGUN;
+    int64_t number = -1;
 
-    if (call->slot->resp.step > 0)
+    if (work->last == SELECT_DONE)
         return resp_track_ask(call, resp_ns(call->resp), true);
-    if (!select_is_new(call, name, &number))
+    if (work->last == SELECT_BEGUN && !select_is_new(call, name, &number) &&
+        (name.size > 0 || call->resp->app.size == 0))
         return RESP_DONE;
-    if (number < 0 || number > RESP_DATABASE_LAST)
+    if (work->last == SELECT_BEGUN && (number < 0 || number > DATABASE_LAST))
         return resp_fault(call, PROBLEM_BAD_REQUEST,
                           "DB index is out of range: databases are 0 to 15");
     if (!resp_may_also(call, SCOPE_WRITE))
         return RESP_DONE; /* it is selected, but not created */
-    if (!resp_text(call, name, &call->op->ns))
+    if (!resp_text(call, needs_model ? label_slice(&first) : name, &call->op->ns))
         return RESP_FAULT;
-    call->op->kind = OP_SPACE_PUT;
+    call->op->kind = needs_model ? OP_SPACE_GET : OP_SPACE_PUT;
+    if (needs_model)
+        return RESP_OP;
     call->op->condition = CONDITION_ABSENT;
-    call->op->space.settings = (struct space_settings){
-        .set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG, .placement = PLACEMENT_PREFERRED};
+    call->op->space =
+        (struct op_space){.settings = {.set = SPACE_CONFLICT | (work->size > 0 ? SPACE_QUOTA : 0),
+                                       .conflict = CONFLICT_STRONG,
+                                       .placement = PLACEMENT_PREFERRED,
+                                       .quota = work->size},
+                          .has_history = work->number > 0,
+                          .has_history_bytes = work->number > 0,
+                          .history_ms = (uint64_t)work->number,
+                          .history_bytes = work->number > 0 ? app_history_bytes(work->size) : 0};
     return RESP_OP;
 }
 
 /* PRECONDITION, CONFLICT: there are settings or keys, and it stays as it is. */
 RESP_RENDER(resp_select)
 {
+    struct edge_resp_work *work = &call->slot->resp;
     struct slice ns;
     char text[NS_SIZE_MAX + 1];
     int64_t number;
 
-    if (call->slot->resp.step > 0)
+    if (work->last == SELECT_DONE)
         return resp_tracked(call, result);
     if (result)
         resp_args(call);
@@ -77,12 +100,18 @@ RESP_RENDER(resp_select)
         result->status != STATUS_CONFLICT)
         return resp_fault(call, PROBLEM_NOT_READY, "-LOADING the database cannot be opened yet: ",
                           status_text(result->status));
+    if (result && result->kind == OP_SPACE_GET) {
+        work->size = result->spaces.items[0].full.quota;
+        work->number = (int64_t)result->spaces.items[0].history_ms;
+        work->last = SELECT_HAS_MODEL;
+        return RESP_OP;
+    }
     ns = select_name(call, text);
     if (!edge_ns_check(call->fault, ns))
         return RESP_FAULT;
-    memcpy(call->resp->ns, ns.data, ns.size);
-    call->resp->ns_size = (uint8_t)ns.size;
+    resp_use(call->resp, ns);
     call->resp->is_database_uncreated = !result && select_is_new(call, ns, &number);
+    work->last = SELECT_DONE;
     return call->resp->track ? RESP_OP : resp_ok(call); /* the op tracks the keys there */
 }
 
@@ -94,8 +123,7 @@ enum resp_verdict resp_select_in_script(struct resp_call *call)
     if (slice_equal(select_name(call, text), resp_ns(call->resp)))
         return resp_ok(call);
     return resp_fault(call, PROBLEM_BAD_REQUEST,
-                      resp_integer(call->args[1], &number) &&
-                              (number < 0 || number > RESP_DATABASE_LAST)
+                      resp_integer(call->args[1], &number) && (number < 0 || number > DATABASE_LAST)
                           ? "DB index is out of range"
                           : "a script cannot select another database");
 }
@@ -124,4 +152,14 @@ bool resp_is_early(struct resp_call *call)
     else
         return false;
     return true;
+}
+
+void resp_enter_app(struct resp *resp, struct slice app)
+{
+    struct label first;
+
+    resp->app = label_make(app);
+    first = resp_database(resp, 0);
+    resp_use(resp, label_slice(&first));
+    resp->is_database_uncreated = false;
 }

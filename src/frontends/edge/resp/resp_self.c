@@ -95,6 +95,9 @@ static bool self_auth(struct resp_call *call, struct slice user, struct slice te
         EDGE_PUT(call->out,
                  "-LOADING the peer cannot check the token until it has joined and confirmed its "
                  "clock\r\n");
+    else if (status == STATUS_CONFLICT)
+        EDGE_PUT(call->out,
+                 "-ERR a client that subscribes or tracks keys cannot change its application\r\n");
     else if (is_open && resp_is_word(user, "default"))
         return true;
     else

@@ -350,17 +350,22 @@ static bool shared_cache_cursor(struct edge *edge, uint64_t number, struct slice
 }
 
 /* The number is a hash of the namespace and the key, so that repeated scans add no rows. */
-uint64_t resp_shared_cursor(struct resp_call *call, struct slice key)
+static uint64_t shared_cursor_number(const struct resp_call *call, struct slice key)
 {
     uint8_t name[NS_SIZE_MAX + 1 + KEY_SIZE_MAX], sha[SHA1_SIZE];
     struct writer out = writer_over(name, sizeof name);
-    uint64_t number;
 
     write_slice(&out, resp_ns(call->resp));
     write_u8(&out, 0);
     write_slice(&out, key);
     hash_sha1(writer_done(&out), sha);
-    number = (bytes_load_u64(sha) >> (64 - CURSOR_BITS)) + 1;
+    return (bytes_load_u64(sha) >> (64 - CURSOR_BITS)) + 1;
+}
+
+uint64_t resp_shared_cursor(struct resp_call *call, struct slice key)
+{
+    uint64_t number = shared_cursor_number(call, key);
+
     return shared_cache_cursor(call->conn->edge, number, key) ? number : 0;
 }
 
@@ -389,6 +394,8 @@ enum status resp_shared_cursor_key(const struct resp_call *call, uint64_t number
     const struct shared_work *work = &call->slot->resp.shared;
 
     *key = cursor ? buffer_slice(&cursor->key) : SLICE_NONE;
+    if (cursor && call->resp->app.size > 0 && shared_cursor_number(call, *key) != number)
+        return STATUS_MISSING; /* it would confirm a guess at another application's key */
     if (cursor || number == 0)
         return STATUS_OK;
     return work->last_op == SHARED_GET_CURSOR && work->subject == number &&

@@ -298,7 +298,7 @@ enum edge_step resp_build(struct resp_call *call)
         verdict = resp_edit(call);
     else if (call->command->build)
         verdict = call->command->build(call);
-    if (verdict == RESP_OP && !resp_reaches(call))
+    if (verdict == RESP_OP && !(resp_reaches(call) && resp_scope_channels(call)))
         verdict = RESP_FAULT;
     if (verdict != RESP_OP) {
         resp_render(call, verdict, NULL);

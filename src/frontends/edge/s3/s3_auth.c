@@ -79,12 +79,36 @@ static bool auth_key_read(struct flow *flow, const struct result *result)
     return auth_verify(request, auth_cached(request));
 }
 
+/* The access key of an application is derived from its token, and needs no read. */
+static bool auth_app(struct s3_request *request, const struct token *token)
+{
+    const struct edge *edge = request->edge;
+    struct s3_key *key = auth_cached(request);
+    struct slice app = token_app(token);
+
+    if (token->expires_ms != 0 && edge->wall_status != STATUS_OK)
+        return s3_fail(request, S3_ServiceUnavailable,
+                       "the peer cannot check the key's expiry until it has compared its clock");
+    if (!token_is_live(token, edge->wall_ms) || !(token->scopes & TOKEN_READ))
+        return auth_unknown(request);
+    if (!s3_is(request->signature.key_id, key->id)) {
+        *key = (struct s3_key){.is_read_only = !(token->scopes & TOKEN_WRITE)};
+        app_s3_key(token, key->id, key->secret);
+        memcpy(key->bucket, app.data, app.size);
+    }
+    return auth_verify(request, key);
+}
+
 bool s3_authenticate(struct s3_request *request, s3_stage *then)
 {
     struct s3_key *cached = auth_cached(request);
     struct slice id = request->signature.key_id;
+    const struct tokens *tokens = request->edge->config.tokens;
+    const struct token *token = tokens ? tokens_find_id(tokens, app_s3_token(id)) : NULL;
 
     request->then = then;
+    if (token_app(token).size > 0)
+        return auth_app(request, token);
     if (id.size > S3_KEY_SIZE_MAX || field_plain_size(id) < id.size)
         return auth_unknown(request);
     if (s3_is(id, cached->id) && request->edge->wall_ms - cached->read_ms < CACHE_MS)

@@ -147,8 +147,7 @@ static bool bucket_serves_clients(const struct edge *edge, struct slice ns)
 {
     const struct edge_config *config = &edge->config;
 
-    return (config->awaited &&
-            (edge_database_number(ns) > 0 || slice_equal(ns, slice_text(config->resp_ns)))) ||
+    return (config->awaited && edge_database_number(edge, SLICE_NONE, ns) >= 0) ||
            slice_equal(ns, slice_text(config->consul_ns ? config->consul_ns : CONSUL_KV_NS));
 }
 

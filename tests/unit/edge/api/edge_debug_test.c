@@ -82,7 +82,8 @@ TEST(test_connections)
     assert_false(client_ask(&client, "GET /v1/debug/connections", ""));
     reply = client_take(&client);
     assert_has(reply, "\"connections\":[{\"from\":\"127.0.0.1:99\",\"protocol\":\"http\","
-                      "\"age_s\":61,\"requests\":7,\"open\":0,\"unread\":0,\"unsent\":5},"
+                      "\"age_s\":61,\"age_ms\":61000,\"requests\":7,\"open\":0,"
+                      "\"unread\":0,\"unsent\":5},"
                       "{\"from\":\"unix\",\"protocol\":\"redis\",");
     json = client_json(reply);
     assert_int_equal(json_integer_value(json_object_get(json, "count")), CLIENTS_SHOWN_MAX + 11);

@@ -360,6 +360,8 @@ TEST(test_one_subscription_covers_several_databases)
                     .subscribe.notify_mask = ALL,
                     .subscribe.names = channel_name("__keyspace@*")};
     ticket listener = net_ask(net, 1, &op);
+    char others[4 * NODE_NOTES_MAX];
+    size_t size = 0;
 
     net_run(net, 3000);
     (void)net_put(net, 0, "cart", "1");
@@ -367,7 +369,9 @@ TEST(test_one_subscription_covers_several_databases)
     assert_int_equal(net_do(net, 2, &put)->status, STATUS_OK);
     net_run(net, 50);
     assert_int_equal(channel_heard(net, listener, "__keyspace@*", "set"), 2);
-    op.subscribe.databases = slice_text("16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31 32");
+    for (unsigned i = 16; i <= NODE_NOTES_MAX; i++)
+        size += (size_t)snprintf(others + size, sizeof others - size, "%u ", i);
+    op.subscribe.databases = slice_of(others, size - 1);
     (void)net_ask(net, 1, &op);
     assert_int_equal(net->reply.status, STATUS_OVERLOAD);
     assert_int_equal(net->peers[1].node->state.channels->note_count, 16);

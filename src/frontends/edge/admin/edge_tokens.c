@@ -1,7 +1,8 @@
 /* edge_tokens.c: API tokens: who may do what. A secret is shown in the answer that makes it and
  * never again. From the first token on everybody needs one, so the first must be one that can make
  * others, unless a file gives that right (http.admin_token_file). */
-#include "edge_api_impl.h"
+#include "edge_admin.h"
+#include "field.h"
 
 static const char *const scope_names[] = {"read", "write", "metrics",
                                           "admin"}; /* bits of TOKEN_* */
@@ -9,7 +10,8 @@ static const char *const scope_names[] = {"read", "write", "metrics",
 enum edge_verdict edge_tokens_list(struct edge_call *call)
 {
     call->op->tokens.step = TOKENS_LIST;
-    return VERDICT_OP;
+    return edge_query_flag(call, "secrets", &call->slot->shows_secrets) ? VERDICT_OP
+                                                                        : VERDICT_FAULT;
 }
 
 /* Whether nobody could make or revoke tokens any more without this one, while others are still
@@ -108,16 +110,37 @@ static const char *tokens_field(struct edge_call *call, const char *name, const 
                        op->tokens.ttl_ms >= TTL_MIN_MS && op->tokens.ttl_ms <= TTL_MAX_MS
                    ? NULL
                    : "a duration from 1s to 3650d";
+    if (strcmp(name, "hash") == 0) {
+        uint8_t hash[TOKEN_HASH_SIZE];
+
+        if (json_string_length(value) != 2 * sizeof hash ||
+            !edge_hex_read(edge_json_slice(value), hash))
+            return "64 lowercase hex digits";
+        op->tokens.hash = edge_call_copy(call, slice_of(hash, sizeof hash));
+        return NULL;
+    }
+    if (strcmp(name, "created") == 0 || strcmp(name, "expires") == 0)
+        return json_is_null(value) ||
+                       (text && date_read_rfc3339(slice_text(text), name[0] == 'c'
+                                                                        ? &op->tokens.made_ms
+                                                                        : &op->tokens.expires_ms))
+                   ? NULL
+                   : "a time in RFC 3339";
     return "removed; the valid fields are name, scopes, prefix, ttl";
 }
 
-/* Whether nobody could make or revoke tokens any more once this one exists. */
-static bool tokens_lock_out(const struct edge_call *call)
+bool edge_tokens_check_first(struct edge_call *call)
 {
     const struct edge_config *config = &call->edge->config;
 
-    return !(call->op->tokens.scopes & TOKEN_ADMIN) && !edge_auth_has_admin(config) &&
-           !(config->tokens && tokens_are_asked(config->tokens));
+    if (call->op->tokens.scopes & TOKEN_ADMIN || edge_auth_is_required(config))
+        return true;
+    if (edge_auth_is_pending(config))
+        return edge_refuse(call->fault, PROBLEM_NOT_READY,
+                           "the peer cannot create tokens until it has joined its cluster");
+    return edge_refuse(call->fault, PROBLEM_CONFLICT,
+                       "the first token needs the scope admin, because all requests need a "
+                       "token from then on");
 }
 
 enum edge_verdict edge_tokens_body(struct edge_call *call, struct slice body)
@@ -138,22 +161,24 @@ enum edge_verdict edge_tokens_body(struct edge_call *call, struct slice body)
     }
     if (call->op->tokens.name.size == 0 || call->op->tokens.scopes == 0)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "a token needs a name and scopes");
+    if (call->op->tokens.hash.size > 0 ? call->op->tokens.ttl_ms > 0
+                                       : call->op->tokens.made_ms || call->op->tokens.expires_ms)
+        return edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "a new token has `ttl`; one with `hash` has `created` and `expires`");
     if (call->op->tokens.prefix.size > 0 && call->op->tokens.scopes & ~(TOKEN_READ | TOKEN_WRITE))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "a token with a prefix may have only the scopes `read` and `write`");
-    if (tokens_lock_out(call) && edge_auth_is_pending(&call->edge->config))
-        return edge_call_fault(call, PROBLEM_NOT_READY,
-                               "the peer cannot create tokens until it has joined its cluster");
-    if (tokens_lock_out(call))
-        return edge_call_fault(call, PROBLEM_CONFLICT,
-                               "the first token needs the scope admin, because all requests need a "
-                               "token from then on");
-    return VERDICT_OP;
+    if (slice_has_prefix(call->op->tokens.prefix, slice_text("@")) &&
+        !app_is_name(slice_of(call->op->tokens.prefix.data + 1, call->op->tokens.prefix.size - 1)))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "in a prefix, @ must be followed by the name of an application");
+    return edge_tokens_check_first(call) ? VERDICT_OP : VERDICT_FAULT;
 }
 
 /* --- answers */
 
-static json_t *token_json(const struct token *token)
+json_t *edge_token_json(const struct token *token)
 {
     json_t *scopes = json_array();
 
@@ -172,6 +197,7 @@ void edge_tokens_reply(struct edge_answer *answer, const struct result *result)
 {
     static const struct edge_refusal refusals[] = {
         {STATUS_MISSING, PROBLEM_NOT_FOUND, "there is no token with this id", NULL},
+        {STATUS_STALE, PROBLEM_PRECONDITION_FAILED, "this token exists, or has been revoked", NULL},
         {STATUS_FULL, PROBLEM_CONFLICT,
          "the cluster has had 1000 tokens, which is the limit; revoked tokens "
          "count toward it",
@@ -185,20 +211,27 @@ void edge_tokens_reply(struct edge_answer *answer, const struct result *result)
         edge_answer_no_content(answer, result);
         return;
     }
-    if (result->tokens.secret.size > 0) {
-        body = token_json(&result->tokens.items[0]);
-        edge_json_put(body, "token", edge_json_text(result->tokens.secret));
+    if (result->tokens.secret.size > 0 || result->is_created) {
+        body = edge_token_json(&result->tokens.items[0]);
+        if (result->tokens.secret.size > 0)
+            edge_json_put(body, "token", edge_json_text(result->tokens.secret));
         edge_json_reply(answer, 201, result, body);
         return;
     }
     rows = json_array();
-    for (uint32_t i = 0; i < result->tokens.count; i++)
-        edge_json_add(rows, token_json(&result->tokens.items[i]));
+    array_each (const struct token, token, result->tokens.items, result->tokens.count) {
+        char hash[2 * TOKEN_HASH_SIZE];
+
+        edge_json_add(rows, body = edge_token_json(token));
+        field_put_hex(token->hash, TOKEN_HASH_SIZE, hash);
+        if (answer->slot->shows_secrets)
+            edge_json_put(body, "hash", json_stringn(hash, sizeof hash));
+    }
     edge_json_reply(answer, 200, result, EDGE_JSON({"tokens", rows}));
 }
 
 /* --- the routes under /v1/s3/keys. The client chooses the id and the secret of an
- * access key, so it can keep those of another server. A secret is never shown again. */
+ * access key, so it can keep those of another server. Only a backup requests secrets. */
 
 #define ID_SIZE_MIN 3u
 #define SECRET_SIZE_MIN 8u
@@ -261,14 +294,17 @@ enum edge_verdict edge_s3_key_body(struct edge_call *call, struct slice body)
     return VERDICT_OP;
 }
 
-static json_t *key_json(struct slice id, struct slice stored, uint64_t created_ms)
+static json_t *key_json(const struct edge_answer *answer, struct slice id, struct slice stored,
+                        uint64_t created_ms)
 {
     json_auto_t *key = json_loadb((const char *)stored.data, stored.size, 0, NULL);
 
-    return json_pack("{s:o, s:O?, s:O?, s:b, s:o}", "access_key_id", edge_json_text(id), "name",
-                     json_object_get(key, "name"), "bucket", json_object_get(key, "bucket"),
+    return json_pack("{s:o, s:O?, s:O?, s:b, s:o, s:O*}", "access_key_id", edge_json_text(id),
+                     "name", json_object_get(key, "name"), "bucket", json_object_get(key, "bucket"),
                      "read_only", json_is_true(json_object_get(key, "read_only")), "created",
-                     edge_json_time(created_ms));
+                     edge_json_time(created_ms), "secret_access_key",
+                     answer->slot->shows_secrets ? json_object_get(key, "secret_access_key")
+                                                 : NULL);
 }
 
 void edge_s3_key_reply(struct edge_answer *answer, const struct result *result)
@@ -285,7 +321,7 @@ void edge_s3_key_reply(struct edge_answer *answer, const struct result *result)
         edge_answer_refuse(answer, result);
     } else if (is_put) {
         edge_json_reply(answer, 201, result,
-                        key_json(answer->slot->key, slice_of(stored->data, stored->size),
+                        key_json(answer, answer->slot->key, slice_of(stored->data, stored->size),
                                  answer->edge->wall_ms));
     } else {
         edge_answer_no_content(answer, result);
@@ -296,7 +332,8 @@ enum edge_verdict edge_s3_keys(struct edge_call *call)
 {
     key_op(call, OP_LIST);
     call->op->list = (struct op_list){.limit = LIST_LIMIT_MAX, .with_values = true};
-    return VERDICT_OP;
+    return edge_query_flag(call, "secrets", &call->slot->shows_secrets) ? VERDICT_OP
+                                                                        : VERDICT_FAULT;
 }
 
 void edge_s3_keys_reply(struct edge_answer *answer, const struct result *result)
@@ -304,7 +341,7 @@ void edge_s3_keys_reply(struct edge_answer *answer, const struct result *result)
     json_t *keys = json_array();
 
     array_each (const struct result_item, item, result->list.items, result->list.item_count)
-        edge_json_add(keys, key_json(item->key, item->value.body, item->value.modified_ms));
+        edge_json_add(keys, key_json(answer, item->key, item->value.body, item->value.modified_ms));
     edge_json_reply(answer, 200, result,
                     json_pack("{s:o, s:b}", "keys", keys, "truncated", result->list.is_truncated));
 }

@@ -3,7 +3,7 @@
  * null is a default again, but for the replicas: they say where keys lie, and stay until they are
  * named. A PATCH also keeps all other settings that it leaves out. Only what this version acts on
  * is taken: a setting without effect would be a promise. */
-#include "edge_api_impl.h"
+#include "edge_admin.h"
 
 #include <stdio.h>
 
@@ -194,8 +194,7 @@ static bool space_mark(struct op_space *space, const char *name)
     return bit || is_placement || is_quota || is_eviction || space_is_history(name);
 }
 
-/* false: call->fault */
-static bool space_field(struct edge_call *call, const char *name, const json_t *value)
+bool edge_space_field(struct edge_call *call, const char *name, const json_t *value)
 {
     const struct space_settings *own = &call->op->space.settings;
     bool is_default = slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT));
@@ -237,7 +236,7 @@ enum edge_verdict edge_space_body(struct edge_call *call, struct slice body)
     call->op->space.settings =
         (struct space_settings){.is_moving = call->op->space.settings.is_moving};
     json_object_foreach (json, name, value) {
-        if (!space_field(call, name, value))
+        if (!edge_space_field(call, name, value))
             return VERDICT_FAULT;
     }
     call->slot->is_past = call->op->space.history_ms > 0;
@@ -259,7 +258,7 @@ static void space_put_history(json_t *object, const struct result_space *space)
     edge_json_put(object, "history_used_bytes", edge_json_number(space->history_used));
 }
 
-static json_t *space_json(const struct result_space *space, bool is_sized)
+json_t *edge_space_json(const struct result_space *space, bool is_sized)
 {
     const struct space_settings *full = &space->full;
     json_t *object = json_object(), *own = json_array();
@@ -439,7 +438,19 @@ void edge_space_reply(struct edge_answer *answer, const struct result *result)
         edge_answer_refuse(answer, result);
     else
         edge_json_reply(answer, is_new ? 201 : 200, result,
-                        space_json(result->spaces.items, false));
+                        edge_space_json(result->spaces.items, false));
+}
+
+/* Any strong namespace can hold files. This excludes those that are known to have another use. */
+static bool space_is_bucket(const struct edge *edge, struct slice ns)
+{
+    struct slice app = app_of(ns);
+
+    return ns.data[0] != '_' && !edge_words_have("gossamer-backup " CONSUL_KV_NS, ns) &&
+           !(app.size > 0 && app.size < ns.size && edge_app_exists(edge, app)) &&
+           edge_database_number(edge, SLICE_NONE, ns) < 0 &&
+           !slice_equal(ns, edge_consul_ns(edge)) &&
+           !slice_equal(ns, slice_text(edge->config.etcd_ns));
 }
 
 void edge_space_list_reply(struct edge_answer *answer, const struct result *result)
@@ -447,8 +458,13 @@ void edge_space_list_reply(struct edge_answer *answer, const struct result *resu
     bool is_sized = answer->slot->is_verbose;
     json_t *body = json_object(), *rows = json_array();
 
-    for (uint32_t i = 0; i < result->spaces.count; i++)
-        edge_json_add(rows, space_json(&result->spaces.items[i], is_sized));
+    array_each (const struct result_space, space, result->spaces.items, result->spaces.count) {
+        json_t *row = edge_space_json(space, is_sized);
+
+        if (space->full.conflict == CONFLICT_STRONG)
+            edge_json_put(row, "bucket", json_boolean(space_is_bucket(answer->edge, space->name)));
+        edge_json_add(rows, row);
+    }
     edge_json_put(body, "namespaces", rows);
     if (is_sized) {
         edge_json_put(body, "counting", json_boolean(result->spaces.is_counting));

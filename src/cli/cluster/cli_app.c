@@ -1,0 +1,209 @@
+/* cli_app.c: `gossamer app`. The peer does the work (edge_apps.c). Only the environment file goes
+ * to standard output, so that it can be redirected. */
+#include "cli_room.h"
+
+#include <strings.h>
+
+static void app_path(const struct cli *cli, const char *end, char path[CLI_URL_MAX])
+{
+    cli_url(path, "/v1/apps/", SLICE_NONE);
+    cli_url_add(path, "", slice_text(cli->arguments[0][0] ? cli->arguments[0] : " "));
+    cli_url_append(path, end);
+    cli_url_param(path, "address", cli->options[OPTION_ADDRESS]);
+}
+
+/* Sends a request that creates credentials, and prints them. */
+static int app_print_environment(const struct cli *cli, const char *end, const json_t *body)
+{
+    char path[CLI_URL_MAX];
+    json_auto_t *json = NULL;
+    const char *name;
+    json_t *value;
+    int code;
+
+    app_path(cli, end, path);
+    cli_put_secrets();
+    code =
+        cli_answer(cli, &(struct cli_request){.method = "POST", .path = path, .json = body}, &json);
+    json_object_foreach (json_object_get(json, "environment"), name, value)
+        printf("%s=%s\n", name, json_string_value(value));
+    fflush(stdout);
+    if (json && !cli->options[OPTION_ADDRESS])
+        fputs("the URLs name 127.0.0.1; for an application without a peer on its machine, use "
+              "--address\n",
+              stderr);
+    return code;
+}
+
+/* `route add` would replace another service's route. */
+static int app_check_host(const struct cli *cli, const char *host)
+{
+    json_auto_t *json = NULL;
+    int code = cli_get_json(cli, "/v1/routes", &json, NULL);
+    json_t *route;
+    size_t at;
+
+    if (!host[0] || !text_is_alnum(slice_text(host), "-._*"))
+        return cli_fail(CLI_USAGE, "give a name such as shop.example, without a scheme or a port",
+                        "invalid host \"%s\"", host);
+    json_array_foreach (json_object_get(json, "routes"), at, route)
+        if (strcasecmp(CLI_TEXT(route, "host"), host) == 0 && cli_has_text(route, "path", "/") &&
+            !cli_has_text(route, "service", cli->arguments[0]))
+            return cli_fail(CLI_CONFLICT, "see `gossamer routes`; nothing was changed",
+                            "%s already leads to %s", host, CLI_TEXT(route, "service"));
+    return code;
+}
+
+/* The route gets a certificate if the peer can order one. */
+static int app_add_route(const struct cli *cli, const char *host)
+{
+    json_auto_t *config = cli_get_quietly(cli, "/v1/config");
+    json_t *acme = json_object_get(json_object_get(config, "settings"), "acme.directory");
+    struct cli route = *cli;
+
+    route.arguments[0] = host;
+    route.arguments[1] = cli->arguments[0];
+    route.argument_count = 2;
+    route.is_json = false;
+    if (json_string_length(json_object_get(acme, "value")) > 0 && !strchr(host, '*'))
+        route.options[OPTION_HTTPS] = "";
+    return cli_route_add(&route) == CLI_DONE
+               ? CLI_DONE
+               : cli_fail(CLI_PARTIAL, "add it with `gossamer route add HOST NAME`",
+                          "the application was created, but its route was not");
+}
+
+int cli_app_add(struct cli *cli)
+{
+    const char *quota = cli->options[OPTION_QUOTA];
+    json_auto_t *body = json_pack("{s:s*, s:b}", "history", cli->options[OPTION_HISTORY], "adopt",
+                                  cli->options[OPTION_FORCE] != NULL);
+    unsigned long bytes = 0;
+    int code = CLI_DONE;
+
+    if (!body || (quota && (!cli_size(quota, &bytes) || bytes < 1000000)))
+        return cli_fail(CLI_USAGE, "write them as in `--quota 10GB --history 7d`",
+                        "invalid --quota or --history; a quota is at least 1MB");
+    if (quota)
+        (void)json_object_set_new(body, "quota_bytes", json_integer((json_int_t)bytes));
+    array_each (const struct cli_given, given, cli->given, cli->given_count)
+        if (code == CLI_DONE && given->option == OPTION_HOST)
+            code = app_check_host(cli, given->value);
+    if (code == CLI_DONE)
+        code = app_print_environment(cli, "", body);
+    if (code == CLI_DONE)
+        fprintf(stderr, "created the application %s; its secrets will not be shown again\n",
+                cli->arguments[0]);
+    array_each (const struct cli_given, given, cli->given, cli->given_count)
+        if (code == CLI_DONE && given->option == OPTION_HOST)
+            code = app_add_route(cli, given->value);
+    return code;
+}
+
+int cli_app_rotate(struct cli *cli)
+{
+    char path[CLI_URL_MAX];
+    int code;
+
+    if (cli->options[OPTION_FINISH]) {
+        app_path(cli, "/rotate?finish=true", path);
+        return cli_change(cli, &(struct cli_request){.method = "POST", .path = path},
+                          "only the newest credentials are valid now");
+    }
+    code = app_print_environment(cli, "/rotate", NULL);
+    if (code == CLI_DONE)
+        fprintf(
+            stderr,
+            "the older credentials stay valid until you run `gossamer app rotate %s --finish`\n",
+            cli->arguments[0]);
+    return code;
+}
+
+int cli_app_remove(struct cli *cli)
+{
+    char path[CLI_URL_MAX];
+    json_auto_t *app = NULL;
+    int code;
+
+    app_path(cli, "", path);
+    code = cli_get_json(cli, path, &app, NULL);
+    if (code == CLI_DONE)
+        code = cli_consent_known(cli, false);
+    if (code == CLI_DONE)
+        code = cli_consent(cli,
+                           "This deletes about %s keys of %s with their history, and its "
+                           "credentials, routes and instances.",
+                           CLI_TEXT(app, "keys"), cli->arguments[0]);
+    if (code != CLI_DONE)
+        return code;
+    cli_url_param(path, "confirm", cli->arguments[0]);
+    return cli_change(
+        cli, &(struct cli_request){.method = "DELETE", .path = path, .prepare = cli_no_timeout},
+        "removed");
+}
+
+/* Adds the members that the tables show. */
+static void app_summarize(json_t *app)
+{
+    json_auto_t *hosts = json_array();
+    json_t *route;
+    char text[512];
+    size_t at;
+
+    json_array_foreach (json_object_get(app, "routes"), at, route)
+        (void)json_array_append_new(
+            hosts, json_sprintf("%s%s", CLI_TEXT(route, "host")[0] ? CLI_TEXT(route, "host") : "*",
+                                cli_has_text(route, "path", "/") ? "" : CLI_TEXT(route, "path")));
+    if (json_array_size(hosts) > 0)
+        (void)json_object_set_new(app, "hosts",
+                                  json_string(cli_join_strings(hosts, ",", text, sizeof(text))));
+    (void)json_object_set_new(
+        app, "token_count",
+        json_integer((json_int_t)json_array_size(json_object_get(app, "tokens"))));
+}
+
+static const struct cli_column app_columns[] = {
+    {"NAME", "name", false},          {"KEYS", "keys", true},       {"BYTES", "bytes", true},
+    {"INSTANCES", "instances", true}, {"HEALTHY", "healthy", true}, {"TOKENS", "token_count", true},
+    {"HOSTS", "hosts", false}};
+
+int cli_app_list(struct cli *cli)
+{
+    json_auto_t *json = NULL;
+    int code = cli_get_answer(cli, "/v1/apps", &json);
+    json_t *app;
+    size_t at;
+
+    json_array_foreach (json_object_get(json, "apps"), at, app)
+        app_summarize(app);
+    return json ? cli_list(json_object_get(json, "apps"), COLUMNS(app_columns),
+                           "there are no applications; create one with `gossamer app add shop`")
+                : code;
+}
+
+int cli_app_show(struct cli *cli)
+{
+    static const struct cli_column spaces[] = {{"NAMESPACE", "namespace", false},
+                                               {"KEYS", "keys", true},
+                                               {"BYTES", "bytes", true},
+                                               {"QUOTA", "quota_bytes", true},
+                                               {"HISTORY", "history", false}};
+    static const struct cli_column tokens[] = {
+        {"TOKEN", "id", false}, {"NAME", "name", false}, {"CREATED", "created", false}};
+    json_auto_t *app = NULL, *rows = NULL;
+    char path[CLI_URL_MAX];
+    int code;
+
+    app_path(cli, "", path);
+    code = cli_get_answer(cli, path, &app);
+    if (!app)
+        return code;
+    app_summarize(app);
+    rows = json_pack("[O]", app);
+    (void)cli_table(rows, COLUMNS(app_columns));
+    putchar('\n');
+    (void)cli_table(json_object_get(app, "namespaces"), COLUMNS(spaces));
+    putchar('\n');
+    return cli_list(json_object_get(app, "tokens"), COLUMNS(tokens),
+                    "it has no credentials; create some with `gossamer app rotate`");
+}

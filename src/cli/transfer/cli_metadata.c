@@ -1,0 +1,326 @@
+/* cli_metadata.c: what a backup needs besides keys to bring a service back: indexes, routes,
+ * certificates and credentials. Its METADATA block has each list as the API returns it, and a
+ * restore sends each item back.
+ *
+ * A restore applies them after the rows, so that no application starts on a part of its data. It
+ * does so only in another cluster: in the same one, what is missing was removed on purpose. */
+#include "cli_backup.h"
+
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#define CERT_AUTHORITY "@ca" /* the name of the cluster's CA in the API */
+#define AUTHORITY_WAIT_S 30
+
+/* The restore of one list. */
+struct metadata {
+    const struct cli *cli;
+    const json_t *existing; /* the cluster's own items */
+    unsigned restored, failed;
+};
+
+/* Restores one item, which it may change. */
+typedef void metadata_restore(struct metadata *job, json_t *item);
+static metadata_restore restore_index, restore_route, restore_s3_key, restore_token,
+    restore_certificate;
+
+static const struct metadata_list {
+    const char *name, *title;  /* in the block, and for people */
+    const char *path, *member; /* of the API */
+    metadata_restore *restore;
+    bool has_secrets, needs_encryption;
+} lists[] = {
+    {"indexes", "indexes", "/v1/indexes", "indexes", restore_index, false, false},
+    {"routes", "routes and sites", "/v1/routes", "routes", restore_route, false, false},
+    {"s3_keys", "S3 keys", "/v1/s3/keys", "keys", restore_s3_key, true, false},
+    {"tokens", "tokens", "/v1/tokens", "tokens", restore_token, true, false},
+    {"certificates", "certificates", "/v1/certificates", "certificates", restore_certificate, true,
+     true},
+};
+#define LISTS (sizeof(lists) / sizeof(*lists))
+
+/* Sets `items` to NULL if the peer is too old for the request. */
+static int metadata_read(const struct cli *cli, const struct metadata_list *list, bool with_secrets,
+                         json_t **items)
+{
+    char path[CLI_URL_MAX];
+    cli_reply_auto reply = {0};
+    json_auto_t *json = NULL;
+    int code;
+
+    cli_url(path, list->path, SLICE_NONE);
+    cli_url_param(path, "secrets", with_secrets && list->has_secrets ? "true" : NULL);
+    code =
+        cli_ask_with_retries(cli, &(struct cli_request){.method = "GET", .path = path}, 0, &reply);
+    json = code == CLI_DONE && reply.status == 200 ? cli_reply_parse(&reply) : NULL;
+    *items = json_incref(json_object_get(json, list->member));
+    if (code == CLI_DONE && reply.status > 400 && reply.status != 404)
+        return cli_problem(cli, &reply);
+    return cli_is_true(json, "truncated")
+               ? cli_fail(CLI_FAILURE, NULL, "there are more %s than the peer can list",
+                          list->title)
+               : code;
+}
+
+/* --- backing up */
+
+static int metadata_put_list(struct archive *archive, const char *name, const json_t *items)
+{
+    for (size_t at = 0; at < json_array_size(items);) {
+        json_auto_t *part = json_array(), *block = json_pack("{s:O}", name, part);
+        char *text;
+        bool is_put;
+
+        while (at < json_array_size(items) && json_array_size(part) < 256) /* of 41 KiB at most */
+            (void)json_array_append(part, json_array_get(items, at++));
+        if (!(text = json_dumps(block, JSON_COMPACT)))
+            return cli_out_of_memory();
+        is_put = archive_put(archive, ARCHIVE_METADATA, slice_text(text));
+        free(text);
+        if (!is_put)
+            return cli_fail(CLI_FAILURE, NULL, "%s", archive->trouble);
+    }
+    return CLI_DONE;
+}
+
+int cli_metadata_put(const struct cli *cli, struct archive *archive)
+{
+    int code = CLI_DONE;
+
+    for (const struct metadata_list *list = lists; code == CLI_DONE && list < lists + LISTS;
+         list++) {
+        bool is_left_out = list->needs_encryption && !archive->is_encrypted;
+        json_auto_t *items = NULL, *plain = NULL;
+
+        code = metadata_read(cli, list, !is_left_out, &items);
+        if (code == CLI_DONE && !items && list->has_secrets)
+            code = metadata_read(cli, list, false, &plain);
+        if (json_array_size(plain) > 0 || (is_left_out && json_array_size(items) > 0))
+            fprintf(stderr, "warning: the backup has no %s, because %s\n", list->title,
+                    is_left_out ? "it is not encrypted" : "the peer has an older version");
+        if (code == CLI_DONE && !is_left_out)
+            code = metadata_put_list(archive, list->name, items);
+    }
+    return code;
+}
+
+/* --- restoring */
+
+static const json_t *metadata_find(const json_t *items, const char *member, const json_t *item)
+{
+    json_t *other;
+    size_t at;
+
+    json_array_foreach (items, at, other)
+        if (json_equal(json_object_get(other, member), json_object_get(item, member)))
+            return other;
+    return NULL;
+}
+
+static bool metadata_may_write(const struct metadata *job, const char *member, const json_t *item)
+{
+    return job->cli->options[OPTION_REPLACE] || !metadata_find(job->existing, member, item);
+}
+
+/* `request->expected` is the status for an item that exists. A failure does not end the restore. */
+static void metadata_send(struct metadata *job, const struct cli_request *request, const char *name)
+{
+    cli_reply_auto reply = {0};
+
+    if (cli_ask_patiently(job->cli, request, &reply) == CLI_DONE) {
+        job->restored += reply.status < 300;
+        return;
+    }
+    cli_plain_line(stderr, "not restored: ", slice_text(name));
+    job->failed++;
+}
+
+static void restore_index(struct metadata *job, json_t *item)
+{
+    char path[CLI_URL_MAX];
+
+    cli_url(path, "/v1/indexes/", slice_text(CLI_TEXT(item, "ns")));
+    cli_url_add(path, "/", slice_text(CLI_TEXT(item, "field")));
+    metadata_send(job, &(struct cli_request){.method = "PUT", .path = path}, path);
+}
+
+static void restore_route(struct metadata *job, json_t *item)
+{
+    char path[CLI_URL_MAX];
+
+    if (!metadata_may_write(job, "id", item))
+        return;
+    cli_url(path, "/v1/routes/", slice_text(CLI_TEXT(item, "id")));
+    (void)json_object_del(item, "id");
+    if (json_object_get(item, "redirect"))
+        (void)json_object_del(item, "service");
+    metadata_send(job, &(struct cli_request){.method = "PUT", .path = path, .json = item}, path);
+}
+
+static void restore_s3_key(struct metadata *job, json_t *item)
+{
+    char path[CLI_URL_MAX];
+
+    cli_url(path, "/v1/s3/keys/", SLICE_NONE);
+    cli_url_append(path, CLI_TEXT(item, "access_key_id")); /* the peer does not decode it */
+    (void)json_object_del(item, "access_key_id");
+    (void)json_object_del(item, "created");
+    if (!cli_string(item, "bucket"))
+        (void)json_object_del(item, "bucket");
+    metadata_send(
+        job, &(struct cli_request){.method = "PUT", .path = path, .json = item, .expected = 409},
+        path);
+}
+
+static void restore_token(struct metadata *job, json_t *item)
+{
+    json_auto_t *body = json_copy(item);
+
+    if (strncmp(CLI_TEXT(item, "name"), CLI_MACHINE_TOKEN, strlen(CLI_MACHINE_TOKEN)) == 0)
+        return; /* its machine is not in this cluster */
+    (void)json_object_del(body, "id");
+    if (json_string_length(json_object_get(body, "prefix")) == 0)
+        (void)json_object_del(body, "prefix");
+    metadata_send(job,
+                  &(struct cli_request){
+                      .method = "POST", .path = "/v1/tokens", .json = body, .expected = 412},
+                  CLI_TEXT(item, "name"));
+}
+
+static void certificate_send(struct metadata *job, const json_t *item, bool is_authority)
+{
+    json_auto_t *body = json_pack("{s:O, s:O, s:b}", "chain", json_object_get(item, "chain"), "key",
+                                  json_object_get(item, "key"), "authority", is_authority);
+
+    if (body && !cli_has_text(item, "state", "expired"))
+        metadata_send(
+            job, &(struct cli_request){.method = "POST", .path = "/v1/certificates", .json = body},
+            CLI_TEXT(item, "name"));
+}
+
+/* A name whose route was just restored may be waiting for a certificate. */
+static void restore_certificate(struct metadata *job, json_t *item)
+{
+    if (!cli_has_text(item, "name", CERT_AUTHORITY) &&
+        (metadata_may_write(job, "name", item) ||
+         cli_has_text(metadata_find(job->existing, "name", item), "state", "pending")))
+        certificate_send(job, item, false);
+}
+
+/* The first token would lock out the clients of a cluster that needs none. */
+static bool metadata_takes_tokens(const struct metadata *job)
+{
+    json_auto_t *config = cli_get_quietly(job->cli, "/v1/config");
+    json_t *file = json_object_get(json_object_get(config, "settings"), "http.admin_token_file");
+
+    if (json_array_size(job->existing) > 0 ||
+        json_string_length(json_object_get(file, "value")) > 0)
+        return true;
+    fputs("note: the tokens were not restored, because this cluster needs none; to get them, run "
+          "`gossamer token add ops admin` and restore again\n",
+          stderr);
+    return false;
+}
+
+/* An application that starts before its peer has switched to the CA would trust the wrong one. */
+static void metadata_await_authority(const struct cli *cli, const json_t *members,
+                                     const char *chain)
+{
+    double until_s = cli_now_s() + AUTHORITY_WAIT_S;
+    int fd = memfd_create("ca", MFD_CLOEXEC);
+    char file[32], address[300];
+    struct cli asked = *cli;
+    json_t *member, *reply;
+    size_t at;
+
+    snprintf(file, sizeof(file), "/proc/self/fd/%d", fd);
+    (void)dprintf(fd, "%s", chain);
+    asked.options[OPTION_CA_FILE] = file;
+    asked.addresses = address;
+    asked.timeout_ms = 1000;
+    json_array_foreach (members, at, member) {
+        if (!cli_has_text(member, "state", "alive"))
+            continue;
+        snprintf(address, sizeof(address), "https://%s", CLI_TEXT(member, "http"));
+        while (!(reply = cli_get_quietly(&asked, "/version")) && cli_now_s() < until_s)
+            cli_sleep_ms(100);
+        if (!reply)
+            fprintf(stderr, "warning: cannot confirm that %s uses the restored CA\n",
+                    CLI_TEXT(member, "name"));
+        json_decref(reply);
+    }
+    close(fd);
+}
+
+/* Replaces the cluster's CA, unless an application of this cluster relies on it. This comes last,
+ * because a remote client no longer trusts the peers afterwards. */
+static void metadata_restore_authority(struct metadata *job, const json_t *saved,
+                                       const json_t *existing)
+{
+    json_auto_t *wanted = json_pack("{s:s}", "name", CERT_AUTHORITY), *members = NULL;
+    const json_t *old = metadata_find(json_object_get(saved, "certificates"), "name", wanted);
+    const json_t *own = metadata_find(json_object_get(existing, "certificates"), "name", wanted);
+    json_t *token;
+    size_t at;
+
+    if (!old || !own || json_equal(json_object_get(old, "issuer"), json_object_get(own, "issuer")))
+        return;
+    json_array_foreach (json_object_get(existing, "tokens"), at, token)
+        if (CLI_TEXT(token, "prefix")[0] == '@' && !job->cli->options[OPTION_REPLACE] &&
+            !metadata_find(json_object_get(saved, "tokens"), "id", token)) {
+            fputs("note: this cluster keeps its CA, because it has applications of its own\n",
+                  stderr);
+            return;
+        }
+    members = cli_get_quietly(job->cli, "/v1/members");
+    certificate_send(job, old, true);
+    if (job->restored == 0)
+        return;
+    metadata_await_authority(job->cli, json_object_get(members, "members"), CLI_TEXT(old, "chain"));
+    fputs("restored the CA; clients need the old ca.crt again\n", stderr);
+}
+
+void cli_metadata_note(json_t *saved, struct slice block)
+{
+    json_auto_t *json = json_loadb((const char *)block.data, block.size, 0, NULL);
+    const char *name;
+    json_t *items;
+
+    json_object_foreach (json, name, items)
+        if (json_array_extend(json_object_get(saved, name), items) != 0)
+            (void)json_object_set(saved, name, items);
+}
+
+int cli_metadata_restore(const struct cli *cli, const json_t *header, const json_t *saved)
+{
+    json_auto_t *self = NULL, *existing = json_object();
+    struct metadata job = {.cli = cli};
+    int code = json_object_size(saved) > 0 ? cli_get_patiently(cli, "/v1/self", &self) : CLI_DONE;
+
+    if (!cli_string(self, "founding_id") ||
+        json_equal(json_object_get(self, "founding_id"), json_object_get(header, "founding_id")))
+        return code;
+    for (const struct metadata_list *list = lists; code == CLI_DONE && list < lists + LISTS;
+         list++) {
+        json_t *items = json_object_get(saved, list->name), *own = NULL;
+
+        code = metadata_read(cli, list, false, &own);
+        (void)json_object_set_new(existing, list->name, own);
+        job.existing = own;
+        if (code != CLI_DONE || !items ||
+            (list->restore == restore_token && !metadata_takes_tokens(&job)))
+            continue;
+        for (size_t i = 0; i < json_array_size(items); i++)
+            list->restore(&job, json_array_get(items, i));
+        if (job.restored > 0)
+            fprintf(stderr, "restored %s: %u\n", list->title, job.restored);
+        job.restored = 0;
+    }
+    if (code == CLI_DONE)
+        metadata_restore_authority(&job, saved, existing);
+    return code == CLI_DONE && job.failed > 0
+               ? cli_fail(CLI_PARTIAL, "remove the causes above, and restore again",
+                          "all keys were restored, but %u other items were not", job.failed)
+               : code;
+}

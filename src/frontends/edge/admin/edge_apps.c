@@ -1,0 +1,489 @@
+/* edge_apps.c: the routes under /v1/apps. An application (token.h) has no record of its own: it
+ * exists as long as it has a token or its namespaces (edge_app_exists). Each change is a flow that
+ * can be repeated after an interruption:
+ *
+ *   add      check the namespaces --> create those that are missing --> create a token
+ *   rotate   create a token; or, to finish, revoke all but the newest
+ *   remove   revoke the tokens --> remove routes, instances, sessions and indexes --> empty and
+ *            delete each namespace
+ */
+#include "edge_admin.h"
+
+#include <stdlib.h>
+
+#include "catalog.h"
+
+#define APP_HOST_MAX 253u /* bytes of a host name */
+#define ADOPT_HINT                                                                                 \
+    "choose another name; to give it to the application, or to continue an interrupted attempt, "  \
+    "add --force (`adopt` in the API)"
+#define HISTORY_MS UINT64_C(86400000)
+#define ERASES_MAX 3u /* of one namespace: writes may have been in flight at the revocation */
+/* The namespaces by index: the bucket, the databases from the last, and the keys. The two that show
+ * the application to exist come last, so that they are created and deleted last. */
+#define SPACE_BUCKET 0u
+#define SPACE_FIRST_DATABASE (DATABASE_LAST + 1u)
+#define SPACE_KEYS (DATABASE_LAST + 2u)
+
+_Static_assert(INDEX_FIELD_MAX <= SERVICE_ID_MAX, "app_flow.id holds either");
+
+struct app_flow {
+    struct flow flow;
+    struct edge *edge;
+    struct label name, ns;
+    struct label prefix;            /* of its tokens */
+    char address[APP_HOST_MAX + 1]; /* by which the application reaches a peer */
+    struct op_space space;          /* the settings of new namespaces */
+    bool adopts;                    /* existing namespaces may have keys */
+    unsigned at, erases;            /* the present namespace, and the attempts to empty it */
+    uint64_t kept;                  /* the id of a token that is not revoked */
+    bool is_done, has_fault;
+    struct edge_fault fault;
+    uint8_t id[SERVICE_ID_MAX]; /* of the route, instance or index that is being removed */
+    struct file_bucket_delete deletion;
+};
+
+#define app_fail(app, ...) ((app)->has_fault = true, edge_refuse(&(app)->fault, __VA_ARGS__))
+
+static struct slice app_space(struct app_flow *app, unsigned at)
+{
+    struct slice name = label_slice(&app->name);
+
+    app->ns = at == SPACE_BUCKET ? app->name
+              : at == SPACE_KEYS ? app_namespace(name, APP_KEYS)
+                                 : app_database(name, SLICE_NONE, SPACE_FIRST_DATABASE - at);
+    return label_slice(&app->ns);
+}
+
+static bool app_next(struct app_flow *app, flow_step *step, const struct op *op)
+{
+    app->flow.step = step;
+    return flow_continue(&app->flow, op);
+}
+
+static void app_close(void *state)
+{
+    file_bucket_delete_close(&((struct app_flow *)state)->deletion);
+}
+
+static bool app_is_ipv6(struct slice text)
+{
+    const uint8_t *colon = memchr(text.data, ':', text.size);
+
+    return text_is_alnum(text, ".:") && colon &&
+           memchr(colon + 1, ':', text.size - (size_t)(colon + 1 - text.data));
+}
+
+/* Returns the state of a request for the application in its path. NULL: call->fault. */
+static struct app_flow *app_begin(struct edge_call *call, bool must_exist)
+{
+    struct slice name = call->parts[0], address = slice_text("127.0.0.1");
+    struct app_flow *app;
+
+    if (!app_is_name(name))
+        return edge_call_null(call, PROBLEM_BAD_REQUEST,
+                              "the name of an application must be 3 to 40 of a-z, 0-9 and -, "
+                              "begin with a letter, and not end with -");
+    if (edge_auth_is_pending(&call->edge->config))
+        return edge_call_null(call, PROBLEM_NOT_READY, "the peer has not joined its cluster yet");
+    if (edge_app_exists(call->edge, name) != must_exist) {
+        (void)edge_call_fault(call, must_exist ? PROBLEM_NOT_FOUND : PROBLEM_CONFLICT,
+                              must_exist ? "there is no application with this name"
+                                         : "an application with this name exists");
+        edge_fault_hint(call->fault,
+                        must_exist ? "`gossamer app list` shows the applications"
+                                   : "`gossamer app rotate` gives it new credentials",
+                        NULL);
+        return NULL;
+    }
+    if (edge_query_get(call, "address", &address) &&
+        (address.size == 0 || address.size > APP_HOST_MAX ||
+         !(text_is_alnum(address, "-._") || app_is_ipv6(address))))
+        return edge_call_null(call, PROBLEM_BAD_REQUEST,
+                              "`address` must be a host name or an IP address, without a port");
+    if (!(app = edge_call_state(call, sizeof *app)))
+        return NULL;
+    call->slot->close = app_close;
+    call->slot->kind = call->op->kind = OP_TOKENS;
+    app->edge = call->edge;
+    app->name = label_make(name);
+    app->prefix = app_channel_prefix(name);
+    app->prefix.size--; /* without its colon */
+    memcpy(app->address, address.data, address.size);
+    return app;
+}
+
+/* Returns a route to the application's service, or else one of its instances, or NULL. */
+static const struct catalog_instance *app_find_service(const struct app_flow *app)
+{
+    const struct catalog *catalog = app->edge->config.catalog;
+
+    for (uint32_t i = 0; catalog && i < catalog_routes(catalog); i++)
+        if (service_name_compare(route_read(&catalog_route(catalog, i)->service).service,
+                                 label_slice(&app->name)) == 0)
+            return catalog_route(catalog, i);
+    catalog_each (instance, catalog)
+        if (!instance->is_remote &&
+            service_name_compare(instance->service.name, label_slice(&app->name)) == 0)
+            return instance;
+    return NULL;
+}
+
+/* --- tokens */
+
+static bool app_token_made(struct flow *flow, const struct result *result)
+{
+    ((struct app_flow *)flow)->is_done = result->status == STATUS_OK;
+    return false;
+}
+
+static bool app_make_token(struct flow *flow, const struct result *result)
+{
+    struct app_flow *app = (struct app_flow *)flow;
+
+    return (result->status == STATUS_OK || result->status == STATUS_PRECONDITION) &&
+           app_next(app, app_token_made,
+                    &(struct op){.kind = OP_TOKENS,
+                                 .tokens = {.step = TOKENS_CREATE,
+                                            .name = label_slice(&app->name),
+                                            .prefix = label_slice(&app->prefix),
+                                            .scopes = TOKEN_READ | TOKEN_WRITE}});
+}
+
+/* Returns whether a token is valid and was made by `add` or `rotate`. */
+static bool app_is_main_token(const struct app_flow *app, const struct token *token)
+{
+    return !token->is_revoked && slice_equal(token_app(token), label_slice(&app->name)) &&
+           slice_equal(slice_of(token->name, token->name_size), label_slice(&app->name));
+}
+
+static flow_step remove_services;
+
+/* Revokes the next token: with `kept`, another main one, and otherwise any. */
+static bool app_revoke(struct flow *flow, const struct result *result)
+{
+    struct app_flow *app = (struct app_flow *)flow;
+    const struct tokens *tokens = app->edge->config.tokens;
+
+    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
+        return false;
+    for (uint32_t i = 0; i < tokens_count(tokens); i++) {
+        const struct token *token = tokens_at(tokens, i);
+
+        if (app->kept
+                ? app_is_main_token(app, token) && token_id(token) != app->kept
+                : !token->is_revoked && slice_equal(token_app(token), label_slice(&app->name)))
+            return app_next(app, app_revoke,
+                            &(struct op){.kind = OP_TOKENS,
+                                         .tokens = {.step = TOKENS_REVOKE, .id = token_id(token)}});
+    }
+    app->is_done = app->kept != 0;
+    return !app->is_done && remove_services(flow, result);
+}
+
+/* Makes a flow begin with a quorum's view of the settings, so that a peer that is cut off fails
+ * before it has changed anything. */
+static enum edge_verdict app_run(struct edge_call *call, flow_step *step, bool with_sizes)
+{
+    struct app_flow *app = call->slot->route_data;
+
+    (void)app_next(
+        app, step,
+        &(struct op){.kind = OP_SPACE_LIST,
+                     .consistency = with_sizes ? CONSISTENCY_DEFAULT : CONSISTENCY_QUORUM,
+                     .space.with_sizes = with_sizes});
+    return edge_call_flow(call, &app->flow);
+}
+
+enum edge_verdict edge_app_rotate(struct edge_call *call)
+{
+    struct app_flow *app = app_begin(call, true);
+    const struct tokens *tokens = call->edge->config.tokens;
+    uint64_t newest_ms = 0;
+    bool finishes;
+
+    if (!app || !edge_query_flag(call, "finish", &finishes) || !edge_tokens_check_first(call))
+        return VERDICT_FAULT;
+    if (!finishes)
+        return app_run(call, app_make_token, false);
+    for (uint32_t i = 0; i < tokens_count(tokens); i++)
+        if (app_is_main_token(app, tokens_at(tokens, i)) &&
+            tokens_at(tokens, i)->made_ms >= newest_ms) {
+            newest_ms = tokens_at(tokens, i)->made_ms;
+            app->kept = token_id(tokens_at(tokens, i));
+        }
+    if (!app->kept)
+        return edge_call_fault(call, PROBLEM_CONFLICT, "the application has no token");
+    return app_run(call, app_revoke, false);
+}
+
+/* --- adding */
+
+/* Creates the next namespace. One that has settings keeps them. */
+static bool add_space(struct flow *flow, const struct result *result)
+{
+    static const unsigned spaces[] = {SPACE_BUCKET, SPACE_FIRST_DATABASE, SPACE_KEYS};
+    struct app_flow *app = (struct app_flow *)flow;
+    struct op op = {.kind = OP_SPACE_PUT, .condition = CONDITION_ABSENT, .space = app->space};
+
+    if (result->status != STATUS_OK && result->status != STATUS_PRECONDITION)
+        return false;
+    if (app->at == sizeof spaces / sizeof *spaces)
+        return app_make_token(flow, result);
+    if (spaces[app->at] == SPACE_FIRST_DATABASE) {
+        op.space.settings.placement = PLACEMENT_PREFERRED;
+        op.space.has_history_bytes = op.space.history_ms > 0;
+        op.space.history_bytes =
+            op.space.history_ms > 0 ? app_history_bytes(op.space.settings.quota) : 0;
+    }
+    op.ns = app_space(app, spaces[app->at++]);
+    return app_next(app, add_space, &op);
+}
+
+static bool add_checked(struct flow *flow, const struct result *result)
+{
+    struct app_flow *app = (struct app_flow *)flow;
+    char name[NS_SIZE_MAX + 1];
+
+    if (result->status != STATUS_OK)
+        return false;
+    array_each (const struct result_space, space, result->spaces.items, result->spaces.count) {
+        if (!slice_equal(app_of(space->name), label_slice(&app->name)) ||
+            (space->keys == 0 && space->own.set == 0)) /* it has only tombstones */
+            continue;
+        edge_text_copy(name, sizeof name, space->name);
+        if (!edge_is_strong(app->edge, space->name))
+            return app_fail(app, PROBLEM_CONFLICT, "the namespace ", name,
+                            " exists and is not strong; choose another name, or wait some seconds "
+                            "if it was just removed");
+        if (!app->adopts) {
+            (void)app_fail(app, PROBLEM_CONFLICT, "the namespace ", name, " exists");
+            edge_fault_hint(&app->fault, ADOPT_HINT, NULL);
+            return false;
+        }
+    }
+    if (app->adopts || !app_find_service(app))
+        return add_space(flow, result);
+    (void)app_fail(app, PROBLEM_CONFLICT, "a service with this name has instances or routes");
+    edge_fault_hint(&app->fault, ADOPT_HINT, NULL);
+    return false;
+}
+
+static bool add_is_reserved(const struct edge *edge, struct slice name)
+{
+    return edge_words_have("default redis etcd gossamer-backup " CONSUL_KV_NS " " SITE_BUCKET,
+                           name) ||
+           edge_database_number(edge, SLICE_NONE, name) >= 0 ||
+           slice_equal(name, edge_consul_ns(edge)) ||
+           slice_equal(name, slice_text(edge->config.etcd_ns));
+}
+
+enum edge_verdict edge_app_add(struct edge_call *call)
+{
+    if (add_is_reserved(call->edge, call->parts[0]))
+        return edge_call_fault(call, PROBLEM_CONFLICT,
+                               "the cluster uses a namespace with this name; choose another one");
+    return app_begin(call, false) && edge_tokens_check_first(call) ? VERDICT_OP : VERDICT_FAULT;
+}
+
+enum edge_verdict edge_app_add_body(struct edge_call *call, struct slice body)
+{
+    struct app_flow *app = call->slot->route_data;
+    json_auto_t *json = body.size > 0 ? edge_json_read(call, body) : json_object();
+    json_t *history = json_object_get(json, "history"),
+           *quota = json_object_get(json, "quota_bytes");
+    json_t *adopt = json_object_get(json, "adopt");
+
+    if (!json)
+        return VERDICT_FAULT;
+    if (edge_json_unknown(json, "history quota_bytes adopt") || (adopt && !json_is_boolean(adopt)))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "the body may have `history`, `quota_bytes` and `adopt`");
+    call->op->space =
+        (struct op_space){.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG},
+                          .has_history = true,
+                          .history_ms = HISTORY_MS};
+    if ((history && !edge_space_field(call, "history", history)) ||
+        (quota && !edge_space_field(call, "quota_bytes", quota)))
+        return VERDICT_FAULT;
+    app->space = call->op->space;
+    app->adopts = json_is_true(adopt);
+    return app_run(call, add_checked, true);
+}
+
+/* --- removing */
+
+static flow_step remove_space, remove_erase;
+
+/* Runs a flow of files.h as a part of this one, and then continues with `then`. */
+static bool remove_in_bucket(struct app_flow *app, const struct result *result, flow_step *self,
+                             flow_step *then)
+{
+    struct file_flow *bucket = &app->deletion.collect.base;
+
+    if (!result || flow_resume(&bucket->flow, result, app->flow.elapsed))
+        return app_next(app, self, &bucket->flow.op);
+    if (bucket->outcome == FILE_NOT_EMPTY && app->erases < ERASES_MAX)
+        return remove_erase(&app->flow, &(struct result){.status = STATUS_OK});
+    app->has_fault = bucket->outcome != FILE_OK;
+    if (app->has_fault)
+        edge_file_fault(&app->fault, bucket);
+    return !app->has_fault && then(&app->flow, NULL);
+}
+
+static bool remove_delete(struct flow *flow, const struct result *result)
+{
+    struct app_flow *app = (struct app_flow *)flow;
+
+    if (!result)
+        file_bucket_delete(&app->deletion);
+    return remove_in_bucket(app, result, remove_delete, remove_space);
+}
+
+static bool remove_uploads(struct flow *flow, const struct result *result)
+{
+    return remove_in_bucket((struct app_flow *)flow, result, remove_uploads, remove_delete);
+}
+
+static bool remove_erased(struct flow *flow, const struct result *result)
+{
+    struct app_flow *app = (struct app_flow *)flow;
+
+    if (result->status != STATUS_OK)
+        return false;
+    file_bucket_delete_close(&app->deletion);
+    app->deletion = (struct file_bucket_delete){0};
+    edge_file_prepare(app->edge, &app->deletion.collect.base, label_slice(&app->ns), SLICE_NONE);
+    app->deletion.collect.base.wall_ms -= flow->elapsed / 1000;
+    app->deletion.collect.base.flow.elapsed = flow->elapsed;
+    file_bucket_clear(&app->deletion);
+    return remove_uploads(flow, NULL);
+}
+
+static bool remove_erase(struct flow *flow, const struct result *result)
+{
+    struct app_flow *app = (struct app_flow *)flow;
+
+    app->erases++;
+    return result->status == STATUS_OK &&
+           app_next(
+               app, remove_erased,
+               &(struct op){.kind = OP_ERASE, .ns = label_slice(&app->ns), .awaits_job = true});
+}
+
+/* Begins with the next namespace by discarding its history. */
+static bool remove_space(struct flow *flow, const struct result *result)
+{
+    struct app_flow *app = (struct app_flow *)flow;
+
+    (void)result;
+    app->erases = 0;
+    while (app->at <= SPACE_KEYS)
+        if (edge_is_strong(app->edge, app_space(app, app->at++)))
+            return app_next(app, remove_erase,
+                            &(struct op){.kind = OP_SPACE_PUT,
+                                         .ns = label_slice(&app->ns),
+                                         .space = {.is_patch = true, .has_history = true}});
+    app->is_done = true;
+    return false;
+}
+
+static flow_step remove_index;
+
+static bool remove_list_indexes(struct flow *flow, const struct result *result)
+{
+    return (result->status == STATUS_OK || result->status == STATUS_MISSING) &&
+           app_next((struct app_flow *)flow, remove_index, &(struct op){.kind = OP_INDEXES});
+}
+
+static bool remove_index(struct flow *flow, const struct result *result)
+{
+    struct app_flow *app = (struct app_flow *)flow;
+
+    if (result->status != STATUS_OK)
+        return false;
+    array_each (const struct result_index, index, result->indexes.items, result->indexes.count) {
+        if (!slice_equal(app_of(index->ns), label_slice(&app->name)))
+            continue;
+        app->ns = label_make(index->ns);
+        memcpy(app->id, index->field.data, index->field.size);
+        return app_next(app, remove_list_indexes,
+                        &(struct op){.kind = OP_INDEXES,
+                                     .ns = label_slice(&app->ns),
+                                     .indexes = {.is_drop = true,
+                                                 .field = slice_of(app->id, index->field.size)}});
+    }
+    return remove_space(flow, NULL);
+}
+
+/* The names of its Consul sessions begin with the namespace of its keys. */
+static bool remove_sessions(struct app_flow *app)
+{
+    struct slice ns = slice_text(SESSIONS_NAMESPACE);
+
+    app->ns = app_namespace(label_slice(&app->name), APP_KEYS);
+    return edge_is_strong(app->edge, ns)
+               ? app_next(app, remove_list_indexes,
+                          &(struct op){.kind = OP_ERASE,
+                                       .ns = ns,
+                                       .erase.prefix = label_slice(&app->ns),
+                                       .awaits_job = true})
+               : remove_list_indexes(&app->flow, &(struct result){.status = STATUS_OK});
+}
+
+static bool remove_services(struct flow *flow, const struct result *result)
+{
+    struct app_flow *app = (struct app_flow *)flow;
+    const struct catalog_instance *found = app_find_service(app);
+
+    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
+        return false;
+    if (!found)
+        return remove_sessions(app);
+    memcpy(app->id, found->id.data, found->id.size);
+    return app_next(
+        app, remove_services,
+        &(struct op){.kind = OP_SERVICE,
+                     .service = {.step = found->home == ROUTE_HOME ? SERVICE_ROUTE : SERVICE_REMOVE,
+                                 .id = slice_of(app->id, found->id.size),
+                                 .home = found->home}});
+}
+
+enum edge_verdict edge_app_remove(struct edge_call *call)
+{
+    struct slice confirm = SLICE_NONE;
+
+    if (!app_begin(call, true))
+        return VERDICT_FAULT;
+    (void)edge_query_get(call, "confirm", &confirm);
+    if (!slice_equal(confirm, call->parts[0]))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "this deletes all data of the application; repeat its name in the "
+                               "parameter `confirm`");
+    call->slot->is_patient = true;
+    return app_run(call, app_revoke, false);
+}
+
+/* --- responses */
+
+void edge_app_changed(struct edge_answer *answer, const struct result *result)
+{
+    const struct app_flow *app = answer->slot->route_data;
+
+    if (app->has_fault)
+        edge_answer_fault(answer, &app->fault, NULL);
+    else if (app->is_done && result->kind == OP_TOKENS && result->tokens.secret.size > 0)
+        edge_json_reply(answer, 201, result,
+                        EDGE_JSON({"name", edge_json_label(&app->name)},
+                                  {"environment", edge_app_environment(answer->edge, app->address,
+                                                                       result->tokens.items,
+                                                                       result->tokens.secret)}));
+    else if (app->is_done)
+        edge_answer_no_content(answer, NULL);
+    else if (result->kind == OP_TOKENS)
+        edge_tokens_reply(answer, result);
+    else if (result->kind == OP_SPACE_PUT)
+        edge_space_reply(answer, result);
+    else
+        edge_answer_refuse(answer, result);
+}
