@@ -4,6 +4,7 @@ import { $, el, show, to, unescaped } from "./dom.js";
 import { makeFind } from "./find.js";
 import { listen, start } from "./store.js";
 import { showDrafts } from "./value.js";
+import * as admin from "./admin.js";
 import * as cron from "./cron.js";
 import * as events from "./events.js";
 import * as file from "./file.js";
@@ -31,6 +32,7 @@ const VIEWS = {
   services,
   cron,
   events,
+  admin,
   thread: trace,
   trace,
 };
@@ -44,6 +46,7 @@ const TABS = [
   ["services", "Services", []],
   ["cron", "Cron", []],
   ["events", "Events", []],
+  ["admin", "Admin", []],
 ];
 
 /* Of each entry of the browser's history: how far it was scrolled, and the link that led away. */

@@ -135,7 +135,9 @@ export const invite = () =>
       ).json();
       const command = `gossamerd --data /srv/gossamer --join ${token}`;
       return [
-        el("p", {}, "Run this on the new machine:"),
+        el("p", {}, "On a machine with the package, run this as root:"),
+        el("pre", { tabindex: 0 }, `gossamer join ${token}`),
+        el("p", {}, "Without the package, run this:"),
         el("pre", { tabindex: 0 }, command),
         el(
           "p",

@@ -17,8 +17,12 @@
     .balign 4
 ui_files:
     entry "", index.html
+    file access.js
+    file admin.js
     file app.js
     file ask.js
+    file audit.js
+    file backups.js
     file certificates.js
     file chart.js
     file collection.js
@@ -29,6 +33,7 @@ ui_files:
     file file.js
     file files.js
     file find.js
+    file forms.js
     file history.js
     file home.js
     file icon.svg
@@ -40,6 +45,7 @@ ui_files:
     file places.js
     file redis.js
     file replay.js
+    file routes.js
     file services.js
     file sql.js
     file sqlchart.js

@@ -4,6 +4,7 @@ import { el } from "./dom.js";
 import { showEvent } from "./peer.js";
 
 const MOST = 500,
+  ROUTINE = ["node-opened", "scrubbed", "recount-all", "recounted-all", "sums-kept", "leftover-dropped", "stray-swept"],
   TOPICS = [
     ["", "All"],
     ["members", "Membership"],
@@ -15,6 +16,7 @@ const MOST = 500,
 
 export function open(root, [topic = ""]) {
   const list = el("ol", { class: "events" }),
+    routine = el("input", { type: "checkbox", change: () => list.classList.toggle("all", routine.checked) }),
     ending = new AbortController();
   root.append(
     el(
@@ -37,6 +39,7 @@ export function open(root, [topic = ""]) {
       ),
     ),
     el("p", { class: "lead" }, `Events recorded by ${served() ?? "this peer"}, newest first.`),
+    el("p", {}, el("label", {}, routine, " Show routine events")),
     list,
   );
   follow(
@@ -45,6 +48,7 @@ export function open(root, [topic = ""]) {
     () => list.replaceChildren(),
     (event) => {
       list.prepend(showEvent(event));
+      list.firstChild.classList.toggle("routine", ROUTINE.includes(event.event));
       while (list.children.length > MOST) list.lastChild.remove();
     },
   );

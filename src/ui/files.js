@@ -50,7 +50,7 @@ function openBuckets(root) {
   async function load() {
     try {
       const { namespaces } = await askJson("/v1/namespaces?sizes=true");
-      const buckets = namespaces.filter((space) => space.conflict === "strong" && space.namespace[0] !== "_");
+      const buckets = namespaces.filter((space) => space.bucket ?? space.conflict === "strong");
       show(body, buckets.map(bucketRow));
       card.hidden = !buckets.length;
       status.textContent = buckets.length ? "" : "There are no buckets yet. Enter a name, and upload the first file.";

@@ -9,6 +9,7 @@ import { peerTable } from "./peer.js";
 import { makeReplay } from "./replay.js";
 import { outputOf, poll, stateOf } from "./services.js";
 import { listen } from "./store.js";
+import { backupAge } from "./backups.js";
 import { barOf, lacks, lead, sentence, wants, warnings, work } from "./verdict.js";
 
 const CONFLICTS_SHOWN = 3,
@@ -251,7 +252,8 @@ export function open(root) {
     certificates = [];
   function showTasks() {
     const todo = tasks(latest, services, certificates);
-    about.textContent = lead(latest, todo.length);
+    const { backup } = latest.cluster;
+    about.textContent = `${lead(latest, todo.length)}${backup?.verified || backup?.daily ? ` ${backupAge(backup)}` : ""}`;
     show(now, todo.length ? todo : task("calm", "No alerts, and no data is being moved.", null));
   }
   replay.onchange = (frame) => mesh.show(frame ?? latest);

@@ -58,6 +58,7 @@ const opener = (ns) => {
 function openSpaces(root, isNew) {
   const lead = el("p", { class: "lead" }, "…"),
     body = el("tbody"),
+    internal = el("input", { type: "checkbox", change: () => (isAsked = false) }),
     hot = el("ul", { class: "keys" }),
     cold = el("p", { class: "soft" }, "No key is receiving much traffic.");
   root.append(
@@ -78,6 +79,7 @@ function openSpaces(root, isNew) {
           ]),
           body,
         ),
+        el("p", {}, el("label", {}, internal, " Show internal namespaces")),
       ),
       el("section", { class: "card" }, el("h2", {}, "Hot keys"), hot, cold),
     ),
@@ -103,7 +105,7 @@ function openSpaces(root, isNew) {
     cold.hidden = keys.length > 0;
     if (isAsked) return;
     isAsked = true;
-    const { namespaces } = await askSpaces().catch((error) => {
+    const { namespaces } = await askSpaces(internal.checked).catch((error) => {
       isAsked = error.status < 500; /* else again, when somebody answers */
       lead.textContent = error.message;
       return {};

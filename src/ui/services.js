@@ -133,7 +133,8 @@ function routeTable(routes, services) {
   const byName = new Map(services.map((service) => [service.name.toLowerCase(), service]));
   const rows = routes.map(({ id, tcp, host, path, service, policy, deployment, redirect }) => {
     const { healthy = 0, instances = [] } = byName.get(service?.toLowerCase()) ?? {};
-    const target = redirect ? `redirect to ${redirect}` : deployment && `static site (${deployment})`;
+    const inner = service === "_s3" ? "the S3 API" : deployment && `static site (${deployment})`,
+      target = redirect ? `redirect to ${redirect}` : inner;
     return el(
       "tr",
       {},

@@ -207,7 +207,10 @@ async function askMembers(cluster) {
   remember(members);
 }
 
-export const askSpaces = () => askJson(`/v1/namespaces${store.cluster ? "?sizes=true" : ""}`);
+export async function askSpaces(withInternal = false) {
+  const { namespaces } = await askJson(`/v1/namespaces${store.cluster ? "?sizes=true" : ""}`);
+  return { namespaces: namespaces.filter(({ namespace }) => withInternal || !/^(_|gossamer-backup$)/.test(namespace)) };
+}
 async function askMesh() {
   const mesh = await askJson(`/v1/mesh?since=${past.last}`);
   for (let page = mesh; keepPast(page);) page = await askJson(`/v1/mesh?since=${past.last}`);

@@ -236,7 +236,7 @@ def test_narrow(browser: Browser, cluster: Cluster) -> None:
             "[...document.querySelectorAll('#nav a')].map((one) => one.getBoundingClientRect())"
             ".map(({ right, top }) => [right, top])"
         )
-        assert len(ends) == 8 and max(right for right, _ in ends) <= width, ends
+        assert len(ends) == 9 and max(right for right, _ in ends) <= width, ends
         assert len({top for _, top in ends}) == 1, f"{width}: more than one line"
         nav = "document.getElementById('nav')"
         assert browser.run(f"{nav}.scrollWidth <= {nav}.clientWidth"), width

@@ -16,6 +16,7 @@ from contextlib import ExitStack
 from functools import cache, partial
 from pathlib import Path
 
+import admin
 import buckets
 import console
 import cron
@@ -375,6 +376,7 @@ def test_tables(browser: Browser, cluster: Cluster) -> None:
 
 VIEWS = ["#/", "#/peers", "#/peer/peer-2", "#/thread/peer-1/peer-2", "#/trace/0", "#/keys"]
 VIEWS += ["#/keys/app", "#/key/app/chart", "#/conflicts", "#/services", "#/events"]
+VIEWS += ["#/admin/apps", "#/admin/backups", "#/admin/audit"]
 VIEWS += ["#/keys/redis", "#/key/redis/user", "#/sql", "#/files", "#/file/preview/logo.svg"]
 
 
@@ -507,6 +509,7 @@ def main() -> int:
         alone += [test_fifty]
     alone += [test_silence, test_charts, test_certificates]
     alone += hands.ALONE + drafts.ALONE + entries.ALONE + console.ALONE + buckets.ALONE
+    alone += admin.ALONE
     shared: list[Callable[[Browser, Cluster], None]] = [
         test_keys,
         test_trace,
