@@ -2,7 +2,8 @@
 # prometheus.io/scrape cannot send. When the cluster is running:
 #
 #   kubectl create secret generic gossamer-metrics \
-#     --from-literal=token="$(kubectl exec gossamer-0 -- gossamer token add prometheus metrics)"
+#     --from-literal=token="$(kubectl exec gossamer-0 -- gossamer token add prometheus metrics)" \
+#     --from-literal=ca.crt="$(kubectl exec gossamer-0 -- cat /var/lib/gossamer/ca.crt)"
 #   kubectl apply -f configs/kubernetes/podmonitor.yaml
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
@@ -15,5 +16,9 @@ spec:
     matchLabels: {app.kubernetes.io/name: gossamer}
   podMetricsEndpoints:
     - port: http
+      scheme: https
+      tlsConfig:
+        serverName: gossamer
+        ca: {secret: {name: gossamer-metrics, key: ca.crt}}
       authorization:
         credentials: {name: gossamer-metrics, key: token}
