@@ -34,7 +34,8 @@ void host_random(void *into, size_t size)
 
 void host_wipe(void *bytes, size_t size)
 {
-    explicit_bzero(bytes, size);
+    if (size > 0) /* an empty buffer has no memory */
+        explicit_bzero(bytes, size);
 }
 
 enum status host_fail(enum status status, char *detail, const char *format, ...)
