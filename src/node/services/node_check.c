@@ -10,9 +10,7 @@
 
 #include <stdlib.h>
 
-#define SPREAD_US                                                                                  \
-    INSTANT_MS(500) /* first looks at what registers; those that a dead peer leaves have a state   \
-                       already */
+#define SPREAD_US INSTANT_MS(200) /* the first runs of new checks begin within this time */
 #define SLACK_US INSTANT_S(5) /* the driver answers within the timeout and a second */
 #define SOON_US INSTANT_S(1)  /* an application that has just registered may still be starting */
 #define WHY_US INSTANT_S(10)  /* between two reasons that are told of an ill instance */
@@ -111,8 +109,7 @@ static bool check_add(struct node *node, const struct catalog_instance *instance
     struct node_check *check = check_find(node, instance, said->id);
     uint8_t room[KEY_SIZE_MAX_OF_CHECK];
     uint64_t interval = INSTANT_MS(said->interval_ms);
-    uint64_t spread = instance->home == node->self ? SPREAD_US : interval;
-    uint64_t wait = said->kind == CHECK_TTL ? interval : prng_below(&node->prng, spread);
+    uint64_t wait = said->kind == CHECK_TTL ? interval : prng_below(&node->prng, SPREAD_US);
     struct slice output;
 
     if (check) {

@@ -46,6 +46,19 @@ TEST(test_others_look_while_home_is_dead)
     net_delete(net);
 }
 
+TEST(test_substitutes_check_at_once_whatever_the_interval)
+{
+    struct net *net = net_formed(3, 3);
+
+    service_put_every(net, 0, "web-1", CHECK_HTTP, 3600000);
+    net_run(net, 1000);
+    net_kill(net, 0);
+    net_run(net, 15000);
+    assert_int_equal(net->peers[1].looks, 1);
+    assert_int_equal(net->peers[2].looks, 1);
+    net_delete(net);
+}
+
 TEST(test_heartbeats_have_to_come)
 {
     struct net *net = net_formed(3, 3);
