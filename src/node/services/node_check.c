@@ -11,9 +11,9 @@
 #include <stdlib.h>
 
 #define SPREAD_US INSTANT_MS(200) /* the first runs of new checks begin within this time */
-#define SLACK_US INSTANT_S(5) /* the driver answers within the timeout and a second */
-#define SOON_US INSTANT_S(1)  /* an application that has just registered may still be starting */
-#define WHY_US INSTANT_S(10)  /* between two reasons that are told of an ill instance */
+#define SLACK_US INSTANT_S(5)     /* the driver answers within the timeout and a second */
+#define SOON_US INSTANT_S(1) /* an application that has just registered may still be starting */
+#define WHY_US INSTANT_S(10) /* between two reasons that are told of an ill instance */
 #define KEY_SIZE_MAX_OF_CHECK (8 + 1 + SERVICE_ID_MAX + 255)
 
 struct node_check {
