@@ -32,8 +32,13 @@
 #define FILE_MD5_SIZE 16u
 #define FILE_ETAG_SIZE 40u /* bytes of an entity tag without quotes, with its terminator */
 #define FILE_KEY_SIZE 128u /* bytes of the key of a chunk, a record or a part */
-#define FILE_CORS_KEY FILE_RESERVED "cors" /* the rules for cross-origin requests to a bucket */
+
+/* The keys of a bucket that hold its settings. */
+#define FILE_CORS_KEY FILE_RESERVED "cors" /* the rules for cross-origin requests */
 #define FILE_VERSIONING_KEY FILE_RESERVED "versioning"
+#define FILE_TAGGING_KEY FILE_RESERVED "tagging"
+#define FILE_ENCRYPTION_KEY FILE_RESERVED "encryption"
+#define FILE_BUCKET_SETTINGS 4u
 
 /* A field that is 0 has the default that its comment states. */
 struct files_config {
@@ -336,7 +341,8 @@ struct file_read {
 /* file_read_start reads the file's value, and then its chunks. */
 void file_read_start(struct file_read *read);
 /* file_read_part narrows a read to the part with this index, from 1, and returns whether the file
- * has it. A file that was not uploaded in parts is one part. Only `select` may call it. */
+ * has it. A file that was not uploaded in parts is one part. Call it only before content is read.
+ */
 bool file_read_part(struct file_read *read, uint32_t index);
 void file_read_close(struct file_read *read);
 
@@ -498,8 +504,6 @@ void file_collect_close(struct file_collect *collect);
 
 /* file_bucket_create makes the namespace `bucket` strong, unless it is. */
 void file_bucket_create(struct file_flow *flow);
-
-#define FILE_BUCKET_SETTINGS 2u /* keys of a bucket that hold its CORS rules and its versioning */
 
 struct file_bucket_delete {
     struct file_collect collect; /* its `base` has the parameters and the outcome */

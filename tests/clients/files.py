@@ -63,7 +63,7 @@ def ready_daemon(*arguments):
 
 
 class Cluster:
-    def __init__(self, stack, folder):
+    def __init__(self, stack, folder, *settings):
         self.folder, self.ports, self.redis = folder, [], free_port()
         self.consul = free_port()
         self.peers: list[Any] = []
@@ -74,7 +74,7 @@ class Cluster:
                 f"consul.listen=127.0.0.1:{self.consul}", "consul.namespace=edited-by-consul"]
             self.peers.append(stack.enter_context(ready_daemon(
                 folder, f"peer-{i}", f"s3.listen=127.0.0.1:{self.ports[i]}", "files.grace=1s",
-                "cluster.partitions=1024", *more)))
+                "cluster.partitions=1024", *more, *settings)))
         wait_until("the peers have joined", lambda: all(
             json.loads(self.api("/v1/cluster", peer=i)[2])["members"]["active"] == 3
             for i in range(3)))
@@ -84,13 +84,13 @@ class Cluster:
     def api(self, path, method="GET", body=None, peer=2, **headers):
         return fetch(f"http://127.0.0.1:{self.peers[peer].http}{path}", method, body, **headers)
 
-    def client(self, key, peer=0, secret=SECRET, **rights):
+    def client(self, key, peer=0, secret=SECRET, signature="s3v4", **rights):
         self.api(f"/v1/s3/keys/{key}", "PUT",
                  json.dumps({"name": key, "secret_access_key": SECRET, **rights}).encode())
         return boto3.client(
             "s3", endpoint_url=f"http://127.0.0.1:{self.ports[peer]}", region_name="anywhere",
             aws_access_key_id=key, aws_secret_access_key=secret,
-            config=Config(signature_version="s3v4", retries={"max_attempts": 0}))
+            config=Config(signature_version=signature, retries={"max_attempts": 0}))
 
     def read(self, bucket, key, **arguments):
         return self.other.get_object(Bucket=bucket, Key=key, **arguments)["Body"].read()
@@ -933,13 +933,13 @@ def test_other_namespaces_are_not_buckets(c):
     assert c.api("/v1/files/brief/f", "PUT", LARGE, peer=0)[0] == 409
 
 
-def main(names):
+def main(names, *settings):
     tests = [test for name, test in names.items()
              if name.startswith("test_") and all(word in name for word in sys.argv[1:])]
     failed = 0
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
-        cluster = Cluster(stack, Path(folder))
+        cluster = Cluster(stack, Path(folder), *settings)
         for test in tests:
             try:
                 test(cluster)

@@ -225,7 +225,7 @@ def test_what_cannot_change_a_request_is_accepted(c):
 
     for method, url in (("PUT", "/f?acl"), ("PUT", "/f?partNumber=1"), ("PUT", "/f?newOperation"),
                         ("DELETE", "/f?versionid=null"), ("DELETE", "?lifecycle"),
-                        ("GET", "/f?attributes"), ("GET", "?start-after=f")):
+                        ("GET", "/f?torrent"), ("GET", "?start-after=f")):
         assert send(c, method, "lenient" + url)[0] == 501, url
     assert send(c, "PUT", "lenient/f", x_amz_copy_source="")[0] == 400
     assert send(c, "DELETE", "lenient/f", x_amz_if_match_size="")[0] == 400

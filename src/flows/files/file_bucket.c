@@ -38,11 +38,17 @@ void file_bucket_create(struct file_flow *flow)
 
 /* --- deleting. Only the collector deletes chunks, because an upload may commit meanwhile. */
 
-static const char *const SETTINGS[FILE_BUCKET_SETTINGS] = {FILE_CORS_KEY, FILE_VERSIONING_KEY};
+static const char *const SETTINGS[FILE_BUCKET_SETTINGS] = {FILE_CORS_KEY, FILE_VERSIONING_KEY,
+                                                           FILE_TAGGING_KEY, FILE_ENCRYPTION_KEY};
 
 bool file_key_is_setting(struct slice key)
 {
-    return slice_equal(key, slice_text(SETTINGS[0])) || slice_equal(key, slice_text(SETTINGS[1]));
+    if (!slice_has_prefix(key, slice_text(FILE_RESERVED)))
+        return false;
+    for (unsigned i = 0; i < FILE_BUCKET_SETTINGS; i++)
+        if (slice_equal(key, slice_text(SETTINGS[i])))
+            return true;
+    return false;
 }
 
 static bool bucket_take_setting(struct file_bucket_delete *deletion);

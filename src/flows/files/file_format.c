@@ -433,7 +433,7 @@ bool file_key_is_internal(struct slice key)
 bool file_key_bars_history_limit(struct slice key)
 {
     return slice_has_prefix(key, slice_text(FILE_RESERVED)) &&
-           !slice_equal(key, slice_text(FILE_CORS_KEY));
+           (!file_key_is_setting(key) || slice_equal(key, slice_text(FILE_VERSIONING_KEY)));
 }
 
 void file_key_rename(uint8_t *key, const uint8_t id[FILE_ID_SIZE])

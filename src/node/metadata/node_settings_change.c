@@ -39,7 +39,7 @@ static const struct task_handlers space_handlers = {
 static void space_list_keys(struct node *node, struct node_task *task, enum settings_stage stage)
 {
     struct op_list first = {.limit = 1};
-    struct op_list files = {.prefix = slice_text(FILE_RESERVED), .limit = 2}; /* one may be CORS */
+    struct op_list files = {.prefix = slice_text(FILE_RESERVED), .limit = FILE_BUCKET_SETTINGS + 1};
 
     SETTINGS(task)->stage = stage;
     LISTING(task)->is_probe = stage == SETTINGS_PROBE;

@@ -4,7 +4,6 @@
 #include "s3_impl.h"
 
 #define USER_PREFIX "x-amz-meta-"
-#define TAGS_MAX 10u
 #define TAG_KEY_MAX 128u /* characters */
 #define TAG_VALUE_MAX 256u
 
@@ -65,7 +64,7 @@ static bool tag_text_fits(struct slice text, size_t characters)
 }
 
 /* Appends a tag set as an attribute, in the order of its keys, unless it is invalid. */
-static bool s3_tags_encode(struct s3_request *request, const struct s3_pairs *tags)
+static bool s3_tags_encode(struct s3_request *request, const struct s3_pairs *tags, unsigned most)
 {
     struct buffer *out = &request->attributes;
     size_t start = attribute_begin(out, FILE_TAGS);
@@ -78,33 +77,36 @@ static bool s3_tags_encode(struct s3_request *request, const struct s3_pairs *ta
             if (slice_compare(tag->name, previous) > 0 &&
                 (!next || slice_compare(tag->name, next->name) < 0))
                 next = tag;
-        if (!next || n == TAGS_MAX || !tag_text_fits(next->name, TAG_KEY_MAX) ||
+        if (!next || n == most || !tag_text_fits(next->name, TAG_KEY_MAX) ||
             !tag_text_fits(next->value, TAG_VALUE_MAX))
-            return s3_fail(request, S3_InvalidTag,
-                           "an object may have 10 tags, with different keys of 1 to 128 characters "
-                           "and values of up to 256");
+            return s3_fail(
+                request, S3_InvalidTag,
+                "an object may have 10 tags and a bucket 50, with different keys of 1 to "
+                "128 characters and values of up to 256");
         s3_put(out, n > 0 ? "&" : "");
         s3_put_encoded(out, previous = next->name, "");
         s3_put(out, "=");
         s3_put_encoded(out, next->value, "");
+        if (out->size - start > UINT16_MAX)
+            return s3_fail(request, S3_InvalidTag, "the encoded tags exceed 64 KiB");
     }
     attribute_end(out, start);
     return true;
 }
 
-bool s3_tags_from_xml(struct s3_request *request, const json_t *tagging)
+bool s3_tags_from_xml(struct s3_request *request, const json_t *tagging, unsigned most)
 {
-    const json_t *set = json_array_get(json_object_get(tagging, "TagSet"), 0);
+    const json_t *set = s3_xml_element(tagging, "TagSet");
     const json_t *list = json_object_get(set, "Tag");
     struct s3_pairs tags = {0};
 
     if (!set)
         return s3_fail(request, S3_MalformedXML, "the tags must be a Tagging with a TagSet");
-    for (; tags.count < json_array_size(list) && tags.count <= TAGS_MAX; tags.count++)
+    for (; tags.count < json_array_size(list) && tags.count <= most; tags.count++)
         tags.items[tags.count] =
             (struct s3_pair){s3_xml_child(json_array_get(list, tags.count), "Key"),
                              s3_xml_child(json_array_get(list, tags.count), "Value")};
-    return s3_tags_encode(request, &tags);
+    return s3_tags_encode(request, &tags, most);
 }
 
 static bool tags_from_header(struct s3_request *request, struct slice query)
@@ -113,7 +115,7 @@ static bool tags_from_header(struct s3_request *request, struct slice query)
     buffer_auto text = {.max = SIZE_MAX};
 
     return buffer_reserve(&text, query.size + 1) && s3_parse_query(query, &text, &tags)
-               ? s3_tags_encode(request, &tags)
+               ? s3_tags_encode(request, &tags, S3_TAGS_MAX)
                : s3_fail(request, S3_InvalidTag, "x-amz-tagging is not correctly encoded");
 }
 

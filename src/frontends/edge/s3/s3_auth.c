@@ -25,6 +25,10 @@ static bool auth_is_signed(struct s3_request *request)
     struct s3_signature *signature = &request->signature;
     char hex[2 * S3_SHA256_SIZE];
 
+    if (signature->is_v2)
+        return s3_v2_check(request, request->operation->flags & S3_FORM
+                                        ? s3_get(&request->headers, "policy")
+                                        : s3_slice(&request->signed_text));
     if (!(request->operation->flags & S3_FORM))
         return s3_signature_check(signature, "", signature->request, signature->signature);
     s3_sign(signature, s3_get(&request->headers, "policy"), hex);

@@ -84,19 +84,10 @@ static bool cors_apply(struct s3_request *request, const json_t *rule)
     return true;
 }
 
-static bool cors_is_found(const struct result *result)
+static bool cors_rules_read(struct s3_request *request)
 {
-    return result->status == STATUS_OK && result->value_count > 0 &&
-           !result->values[0].is_tombstone;
-}
-
-static bool cors_rules_read(struct flow *flow, const struct result *result)
-{
-    struct s3_request *request = (struct s3_request *)flow;
-    json_auto_t *xml = cors_is_found(result)
-                           ? s3_xml_parse(result->values[0].body, "CORSConfiguration",
-                                          prng_next(&request->edge->prng))
-                           : NULL;
+    json_auto_t *xml = s3_xml_parse(s3_slice(&request->setting), "CORSConfiguration",
+                                    prng_next(&request->edge->prng));
     const json_t *rules = json_object_get(xml, "CORSRule");
     bool is_allowed = false;
 
@@ -104,8 +95,6 @@ static bool cors_rules_read(struct flow *flow, const struct result *result)
         is_allowed = cors_apply(request, json_array_get(rules, i));
     s3_put(&request->extra,
            "Vary: Origin, Access-Control-Request-Headers, Access-Control-Request-Method\r\n");
-    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
-        return s3_op_failed(request, result);
     if (request->method != EDGE_OPTIONS)
         return request->then(request);
     return !is_allowed &&
@@ -122,10 +111,10 @@ bool s3_cors_check(struct s3_request *request, s3_stage *then)
     if (!has_origin || request->bucket.size == 0)
         return then(request);
     request->then = then;
-    return s3_run_op(request, cors_rules_read, OP_GET, request->bucket, slice_text(FILE_CORS_KEY));
+    return s3_setting_read(request, FILE_CORS_KEY, cors_rules_read);
 }
 
-/* --- the operations */
+/* --- checking new rules */
 
 static bool cors_is_rule(const json_t *rule)
 {
@@ -137,13 +126,7 @@ static bool cors_is_rule(const json_t *rule)
     return methods && json_object_get(rule, "AllowedOrigin");
 }
 
-static bool cors_written(struct flow *flow, const struct result *result)
-{
-    return result->status != STATUS_OK && result->status != STATUS_MISSING &&
-           s3_op_failed((struct s3_request *)flow, result);
-}
-
-bool s3_put_cors(struct s3_request *request)
+bool s3_cors_accept(struct s3_request *request)
 {
     const json_t *rules;
     size_t valid = 0;
@@ -158,29 +141,5 @@ bool s3_put_cors(struct s3_request *request)
         return s3_fail(request, S3_MalformedXML,
                        "there must be 1 to 100 rules in 64 KiB, each with an AllowedOrigin and an "
                        "AllowedMethod of " METHODS);
-    s3_run_op(request, cors_written, OP_PUT, request->bucket, slice_text(FILE_CORS_KEY));
-    request->transfer.flow.op.kv.body = s3_trim(s3_slice(&request->document));
-    file_put_permanently(&request->transfer.flow.op);
     return true;
-}
-
-static bool cors_shown(struct flow *flow, const struct result *result)
-{
-    struct s3_request *request = (struct s3_request *)flow;
-
-    if (cors_is_found(result))
-        s3_add(&request->response, result->values[0].body);
-    else if (result->status == STATUS_OK || result->status == STATUS_MISSING)
-        (void)s3_fail(request, S3_NoSuchCORSConfiguration, "the bucket has no CORS rules");
-    return cors_written(flow, result);
-}
-
-bool s3_get_cors(struct s3_request *request)
-{
-    return s3_run_op(request, cors_shown, OP_GET, request->bucket, slice_text(FILE_CORS_KEY));
-}
-
-bool s3_delete_cors(struct s3_request *request)
-{
-    return s3_run_op(request, cors_written, OP_DELETE, request->bucket, slice_text(FILE_CORS_KEY));
 }

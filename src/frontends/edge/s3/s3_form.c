@@ -106,7 +106,7 @@ static bool form_read_tags(struct s3_request *request)
     if (s3_find(&request->headers, "x-amz-tagging"))
         return s3_fail(request, S3_InvalidArgument, "a form may have only one field with tags");
     request->xml = s3_xml_parse(*tagging, "Tagging", prng_next(&request->edge->prng));
-    return s3_tags_from_xml(request, request->xml);
+    return s3_tags_from_xml(request, request->xml, S3_TAGS_MAX);
 }
 
 static bool form_begin_file(struct s3_request *request)
@@ -167,8 +167,11 @@ static bool form_authenticate(struct s3_request *request)
 
     if (!s3_find(fields, "policy"))
         return s3_fail(request, S3_AccessDenied, "the form has no signed policy");
-    if (s3_find(fields, "awsaccesskeyid"))
-        return s3_fail(request, S3_NotImplemented, "only Signature Version 4 is supported");
+    signature->key_id = s3_get(fields, "awsaccesskeyid");
+    signature->signature = s3_get(fields, "signature");
+    signature->is_v2 = signature->key_id.size > 0 && signature->signature.size > 0;
+    if (signature->is_v2)
+        return s3_authenticate(request, form_authenticated);
     edge_text_copy(signature->time, sizeof signature->time, s3_get(fields, "x-amz-date"));
     signature->signature = s3_get(fields, "x-amz-signature");
     if (!s3_is(s3_get(fields, "x-amz-algorithm"), "AWS4-HMAC-SHA256") ||
@@ -176,7 +179,7 @@ static bool form_authenticate(struct s3_request *request)
         signature->signature.size == 0)
         return s3_fail(request, S3_InvalidArgument,
                        "the form needs x-amz-algorithm, x-amz-credential, x-amz-date and "
-                       "x-amz-signature of Signature Version 4");
+                       "x-amz-signature, or AWSAccessKeyId and signature");
     return s3_authenticate(request, form_authenticated);
 }
 

@@ -14,6 +14,7 @@ static const struct {
     {"copy-source-if-modified-since copy-source-if-unmodified-since", ""},
     {"checksum-crc32 checksum-crc32c checksum-crc64nvme checksum-sha1 checksum-sha256", ""},
     {"sdk-checksum-algorithm checksum-algorithm", "CRC32 CRC32C CRC64NVME SHA1 SHA256"},
+    {"server-side-encryption", ""}, /* see s3_encryption_accept */
     {"checksum-mode", "ENABLED"},
     {"checksum-type", "COMPOSITE FULL_OBJECT"},
     {"metadata-directive tagging-directive", "COPY REPLACE"},
@@ -100,6 +101,7 @@ bool s3_headers_accept(struct s3_request *request)
 {
     const struct slice amz = slice_text("x-amz-");
     struct s3_pairs *headers = &request->headers;
+    const struct slice *encryption;
     uint32_t kept = 0;
 
     for (uint32_t i = 0; i < headers->count; i++) {
@@ -119,5 +121,9 @@ bool s3_headers_accept(struct s3_request *request)
         headers->items[kept++] = header;
     }
     headers->count = kept;
-    return true;
+    encryption = s3_find(headers, "x-amz-server-side-encryption");
+    if (s3_is_encrypted(request) && request->key.size > 0)
+        s3_put(&request->extra, "x-amz-server-side-encryption: AES256\r\n");
+    return !encryption || !(request->operation->flags & S3_WRITES) ||
+           s3_encryption_accept(request, *encryption);
 }

@@ -30,6 +30,7 @@
 #define S3_SHA256_SIZE 32u
 #define S3_CHECKSUM_LINE 96u /* bytes of a checksum as a header line, with its terminator */
 #define S3_KEYS_CACHED 32u
+#define S3_TAGS_MAX 10u /* of an object */
 
 enum s3_error {
     S3_OK,
@@ -63,7 +64,9 @@ struct s3_peer {
 
 struct s3_signature {
     struct slice key_id, scope, signature;
-    char time[17];                     /* 20260131T235959Z */
+    bool is_v2;
+    size_t bucket_end; /* version 2: where the signed text may have a slash; 0: nowhere */
+    char time[17];     /* 20260131T235959Z */
     uint8_t request[S3_SHA256_SIZE];   /* the hash of the canonical request */
     uint8_t signing[S3_SHA256_SIZE];   /* the key, once it is known */
     char previous[2 * S3_SHA256_SIZE]; /* the latest signature, from which a chunk's is derived */
@@ -163,6 +166,7 @@ struct s3_request {
     const struct s3_operation *operation;
     enum edge_method method;
     struct slice bucket, key;
+    bool has_bucket_in_host;
     struct slice source_bucket, source_key; /* of a copy */
     struct file_version version;            /* the one that is named; for a copy, of the source */
     uint64_t source_versioned_ms;           /* as in struct file_flow */
@@ -178,6 +182,7 @@ struct s3_request {
     struct flow *inner;
     s3_stage *then, *after_open; /* the second follows s3_upload_open, or a deletion */
     s3_stage *after_check;       /* follows s3_check_bucket */
+    s3_stage *after_setting;     /* follows s3_setting_read */
     struct file_flow single;     /* for a single op, or the creation of a bucket */
     struct file_write write;
     struct edge_download download;
@@ -196,9 +201,15 @@ struct s3_request {
     struct buffer attributes; /* of the object that is written */
     struct buffer response, folders; /* XML; the second holds the common prefixes of a listing */
     struct buffer extra;             /* header lines for any response */
+    struct buffer setting;           /* the value that s3_setting_read has found; empty: none */
+    struct buffer signed_text;       /* of Signature Version 2 */
     json_t *xml;                     /* owned; the parsed document, or the entries of a listing */
     size_t index;                    /* among its entries */
 };
+
+/* --- s3_route.c */
+/* s3_is_selector returns whether a parameter selects an operation, a version or a part. */
+bool s3_is_selector(struct slice param);
 
 /* --- s3_header.c */
 /* s3_refuse fails with NotImplemented; `what` is the kind of thing that has this name. */
@@ -286,9 +297,19 @@ void s3_put_header(struct s3_request *request, const char *name, struct slice va
 json_t *s3_xml_parse(struct slice document, const char *root, uint64_t salt);
 /* s3_xml_read parses the request's document into request->xml, or sets its error. */
 bool s3_xml_read(struct s3_request *request, const char *root);
-/* s3_xml_text returns the text of an element, and s3_xml_child that of its first child `name`. */
+/* s3_xml_text returns the text of an element. s3_xml_element returns its first child `name` or
+ * NULL, s3_xml_child the text of that child, and s3_xml_word that text without surrounding space.
+ */
 struct slice s3_xml_text(const json_t *element);
+const json_t *s3_xml_element(const json_t *element, const char *name);
 struct slice s3_xml_child(const json_t *element, const char *name);
+static inline struct slice s3_xml_word(const json_t *element, const char *name)
+{
+    return s3_trim(s3_xml_child(element, name));
+}
+/* s3_xml_has_only returns whether all children of an element are among `names`, and only Tag is
+ * repeated. Otherwise it sets the error. The element may be NULL. */
+bool s3_xml_has_only(struct s3_request *request, const json_t *element, const char *names);
 /* s3_xml_begin starts a document, and s3_xml_put and the others append one element. */
 void s3_xml_begin(struct buffer *out, const char *root);
 void s3_xml_put(struct buffer *out, const char *name, struct slice text);
@@ -296,7 +317,8 @@ void s3_xml_number(struct buffer *out, const char *name, uint64_t number);
 void s3_xml_time(struct buffer *out, const char *name, uint64_t wall_ms);
 void s3_xml_etag(struct buffer *out, const struct file_info *info);
 void s3_xml_flag(struct buffer *out, const char *name, bool is_true);
-/* s3_xml_checksum appends the checksum of the object or part that was written, if it has one. */
+/* s3_xml_sum appends a checksum, and s3_xml_checksum that of the written object or part, if any. */
+void s3_xml_sum(struct buffer *out, const struct s3_stored_sum *sum, bool with_type);
 void s3_xml_checksum(struct buffer *out, const struct file_write *write);
 /* s3_xml_object makes the response a document that describes the object that was written. */
 void s3_xml_object(struct s3_request *request, const char *root);
@@ -304,6 +326,8 @@ void s3_xml_object(struct s3_request *request, const char *root);
 /* --- s3_signature.c */
 /* s3_knows_time fails a request that has an expiry, until the peer has checked its clock. */
 bool s3_knows_time(struct s3_request *request);
+/* s3_signature_time reads the time of signing, and checks it against the clock. */
+bool s3_signature_time(struct s3_request *request, bool is_presigned);
 /* s3_signature_read reads the signature of a request, and hashes what it covers. */
 bool s3_signature_read(struct s3_request *request, struct slice method, struct slice path);
 /* s3_credential_read reads ID/DATE/REGION/s3/aws4_request, after `time` has been set. */
@@ -316,6 +340,12 @@ void s3_sign(const struct s3_signature *signature, struct slice text, char hex[2
  * ("-PAYLOAD") or of the trailer ("-TRAILER"), in that order. */
 bool s3_signature_check(struct s3_signature *signature, const char *kind,
                         const uint8_t hash[S3_SHA256_SIZE], struct slice claimed);
+
+/* --- s3_signature_v2.c */
+/* s3_v2_read reads the signature of a request, and makes request->signed_text. */
+bool s3_v2_read(struct s3_request *request, struct slice method, struct slice path);
+/* s3_v2_check returns whether that signature is the one of request->access for `text`. */
+bool s3_v2_check(const struct s3_request *request, struct slice text);
 
 /* --- s3_auth.c */
 /* s3_authenticate continues with `then` if the signature is valid, and the key has the rights. */
@@ -378,7 +408,7 @@ void s3_attribute_put(struct buffer *out, unsigned tag, struct slice text);
 /* s3_attributes_render writes the headers of a GET or HEAD. */
 void s3_attributes_render(const struct s3_request *request, struct edge_out *out);
 /* s3_tags_from_xml appends the tags of a Tagging element as an attribute, unless one is invalid. */
-bool s3_tags_from_xml(struct s3_request *request, const json_t *tagging);
+bool s3_tags_from_xml(struct s3_request *request, const json_t *tagging, unsigned most);
 
 /* --- s3_version.c */
 /* s3_versioning_read sets request->versioning if it matters, and continues with `after_check`. */
@@ -403,20 +433,38 @@ bool s3_version_remove(struct s3_request *request, bool only_tidies, s3_stage *t
 /* --- s3_cors.c */
 /* s3_cors_check adds the headers for the request's origin, and continues with `then`. */
 bool s3_cors_check(struct s3_request *request, s3_stage *then);
+/* s3_cors_accept returns whether request->document has valid rules, and otherwise sets the error.
+ */
+s3_stage s3_cors_accept;
+
+/* --- s3_setting.c */
+/* s3_setting_read reads a key of the bucket into request->setting, and continues with `then`. */
+bool s3_setting_read(struct s3_request *request, const char *key, s3_stage *then);
+/* s3_setting_audited returns the action of the audit log, or NULL if the request is for no setting.
+ */
+const char *s3_setting_audited(const struct s3_request *request);
+static inline bool s3_is_encrypted(const struct s3_request *request)
+{
+    return s3_is(edge_setting_text(request->edge, "s3.disks_encrypted"), "true");
+}
+/* s3_encryption_accept returns whether a client may request this algorithm, or sets the error. */
+bool s3_encryption_accept(struct s3_request *request, struct slice algorithm);
 
 /* The last stage of a request that has nothing left to do. */
 s3_stage s3_done;
 
 /* --- the operations */
 s3_stage s3_list_buckets, s3_create_bucket, s3_delete_bucket, s3_get_location, s3_get_versioning,
-    s3_put_versioning, s3_put_cors, s3_get_cors, s3_delete_cors, s3_list_objects, s3_put_object,
-    s3_post_object, s3_get_object, s3_delete_object, s3_delete_objects, s3_copy, s3_get_tags,
-    s3_put_tags, s3_create_upload, s3_upload_part, s3_complete_upload, s3_abort_upload,
-    s3_list_parts, s3_list_uploads;
+    s3_put_versioning, s3_put_setting, s3_get_setting, s3_delete_setting, s3_get_attributes,
+    s3_list_objects, s3_put_object, s3_post_object, s3_get_object, s3_delete_object,
+    s3_delete_objects, s3_copy, s3_get_tags, s3_put_tags, s3_create_upload, s3_upload_part,
+    s3_complete_upload, s3_abort_upload, s3_list_parts, s3_list_uploads;
 void s3_put_object_reply(struct s3_request *request, struct edge_answer *answer);
 void s3_get_object_reply(struct s3_request *request, struct edge_answer *answer);
 void s3_post_object_reply(struct s3_request *request, struct edge_answer *answer);
 
+/* s3_read_metadata runs request->download.read for the object or version, without its content. */
+bool s3_read_metadata(struct s3_request *request, s3_stage *then);
 /* s3_write_begin starts request->write, whose outcome goes to `then`. s3_write_feed passes content
  * to it, and s3_write_end commits it. */
 void s3_write_begin(struct s3_request *request, s3_stage *then);

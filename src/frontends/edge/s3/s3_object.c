@@ -1,4 +1,4 @@
-/* s3_object.c: PutObject, GetObject, HeadObject and the tags. */
+/* s3_object.c: PutObject, GetObject, HeadObject, GetObjectAttributes and the tags. */
 #include "s3_impl.h"
 
 /* --- writing content, also for parts, copies and forms */
@@ -112,12 +112,103 @@ void s3_get_object_reply(struct s3_request *request, struct edge_answer *answer)
     edge_download_send(download, answer);
 }
 
-/* --- tags */
+/* --- reading no content */
 
-static void tags_select(struct file_read *read)
+static void select_nothing(struct file_read *read)
 {
-    read->end = 0;
+    read->first = read->end = 0;
 }
+
+bool s3_read_metadata(struct s3_request *request, s3_stage *then)
+{
+    struct file_read *read = &request->download.read;
+
+    s3_prepare(request, &read->base);
+    read->select = select_nothing;
+    read->version = request->version;
+    file_read_start(read);
+    return s3_run(request, &read->base.flow, then);
+}
+
+/* --- GetObjectAttributes */
+
+static bool attributes_are_wanted(const struct s3_request *request, const char *name)
+{
+    array_each (const struct s3_pair, header, request->headers.items, request->headers.count)
+        for (struct slice rest = header->value;
+             rest.size > 0 && s3_is(header->name, "x-amz-object-attributes");)
+            if (s3_is(s3_trim(s3_split(&rest, ',')), name))
+                return true;
+    return false;
+}
+
+static bool attributes_put_parts(struct s3_request *request)
+{
+    const struct slice *most = s3_find(&request->headers, "x-amz-max-parts");
+    const struct slice *marker = s3_find(&request->headers, "x-amz-part-number-marker");
+    struct file_read *read = &request->download.read;
+    struct buffer *out = &request->response;
+    uint64_t limit = S3_PAGE_MAX, at = 0;
+
+    if ((most && !text_decimal(*most, &limit)) || (marker && !text_decimal(*marker, &at)))
+        return s3_fail(request, S3_InvalidArgument, "a limit or marker of parts must be a number");
+    limit = limit < S3_PAGE_MAX ? limit : S3_PAGE_MAX;
+    s3_put(out, "<ObjectParts>");
+    s3_xml_number(out, "PartsCount", read->info.parts);
+    s3_xml_number(out, "PartNumberMarker", at);
+    s3_xml_number(out, "MaxParts", limit);
+    for (; limit > 0 && at < read->info.parts && file_read_part(read, (uint32_t)at + 1); limit--) {
+        s3_put(out, "<Part>");
+        s3_xml_number(out, "PartNumber", ++at);
+        s3_xml_number(out, "Size", read->end - read->first);
+        s3_put(out, "</Part>");
+    }
+    s3_xml_number(out, "NextPartNumberMarker", at);
+    s3_xml_flag(out, "IsTruncated", at < read->info.parts);
+    s3_put(out, "</ObjectParts>");
+    return true;
+}
+
+/* Unlike in other responses, the entity tag has no quotes. */
+static bool attributes_read(struct s3_request *request)
+{
+    const struct file_read *read = &request->download.read;
+    struct s3_stored_sum sum = s3_checksum_stored(read->attributes);
+    struct buffer *out = &request->response;
+    char etag[FILE_ETAG_SIZE], date[29];
+
+    if (!s3_version_was_read(request) || !s3_succeeded(request, &read->base))
+        return false;
+    date_http(read->info.modified_ms, date);
+    s3_put_header(request, "Last-Modified: ", slice_of(date, sizeof date));
+    s3_xml_begin(out, "GetObjectAttributesResponse");
+    if (attributes_are_wanted(request, "ETag"))
+        s3_xml_put(out, "ETag", slice_text(file_etag(&read->info, etag)));
+    if (attributes_are_wanted(request, "Checksum") && sum.algorithm != SUM_NONE &&
+        !read->info.is_plain) {
+        s3_put(out, "<Checksum>");
+        s3_xml_sum(out, &sum, true);
+        s3_put(out, "</Checksum>");
+    }
+    if (attributes_are_wanted(request, "ObjectParts") && read->info.parts > 0 &&
+        !attributes_put_parts(request))
+        return false;
+    if (attributes_are_wanted(request, "StorageClass"))
+        s3_put(out, S3_STORAGE_CLASS);
+    if (attributes_are_wanted(request, "ObjectSize"))
+        s3_xml_number(out, "ObjectSize", read->info.size);
+    s3_put(out, "</GetObjectAttributesResponse>");
+    return false;
+}
+
+bool s3_get_attributes(struct s3_request *request)
+{
+    return s3_find(&request->headers, "x-amz-object-attributes")
+               ? s3_read_metadata(request, attributes_read)
+               : s3_fail(request, S3_InvalidRequest, "x-amz-object-attributes is missing");
+}
+
+/* --- tags */
 
 static bool tags_read(struct s3_request *request)
 {
@@ -144,13 +235,7 @@ static bool tags_read(struct s3_request *request)
 
 bool s3_get_tags(struct s3_request *request)
 {
-    struct file_read *read = &request->download.read;
-
-    s3_prepare(request, &read->base);
-    read->select = tags_select;
-    read->version = request->version;
-    file_read_start(read);
-    return s3_run(request, &read->base.flow, tags_read);
+    return s3_read_metadata(request, tags_read);
 }
 
 static void tags_edit(void *context, struct slice attributes, struct buffer *out)
@@ -171,7 +256,7 @@ bool s3_put_tags(struct s3_request *request)
     if (!s3_is_versioned(request) && !file_version_is_null(&request->version))
         return s3_fail(request, S3_NoSuchVersion, "there is no such version");
     if (request->method == EDGE_PUT &&
-        !(s3_xml_read(request, "Tagging") && s3_tags_from_xml(request, request->xml)))
+        !(s3_xml_read(request, "Tagging") && s3_tags_from_xml(request, request->xml, S3_TAGS_MAX)))
         return false;
     s3_prepare(request, &request->write.base);
     request->write.edit = tags_edit;

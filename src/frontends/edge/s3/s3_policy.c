@@ -4,7 +4,7 @@
 
 #include "s3_impl.h"
 
-#define UNCHECKED_FIELDS "policy x-amz-signature"
+#define UNCHECKED_FIELDS "policy x-amz-signature awsaccesskeyid signature"
 
 struct policy_check {
     struct s3_request *request;

@@ -23,6 +23,8 @@ static void request_close(struct edge_transfer *transfer)
     buffer_close(&request->response);
     buffer_close(&request->folders);
     buffer_close(&request->extra);
+    buffer_close(&request->setting);
+    buffer_close(&request->signed_text);
     json_decref(request->xml);
 }
 
@@ -36,6 +38,7 @@ struct s3_request *s3_request_new(struct edge *edge, size_t head_size)
     request->transfer.close = request_close;
     request->text.max = request->document.max = request->attributes.max = SIZE_MAX;
     request->response.max = request->folders.max = request->extra.max = SIZE_MAX;
+    request->setting.max = request->signed_text.max = SIZE_MAX;
     if (buffer_reserve(&request->text, 4 * head_size))
         return request;
     free(request);

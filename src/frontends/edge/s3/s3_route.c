@@ -10,6 +10,13 @@
     "versionId partNumber response-content-type response-content-language response-expires "       \
     "response-cache-control response-content-disposition response-content-encoding"
 
+#define SETTING(selector, put_reply)                                                               \
+    {TARGET_BUCKET, EDGE_GET, selector, "", 0, s3_get_setting, s3_reply_ok},                       \
+        {TARGET_BUCKET, EDGE_PUT, selector, "", S3_WRITES, s3_put_setting, put_reply},             \
+    {                                                                                              \
+        TARGET_BUCKET, EDGE_DELETE, selector, "", S3_WRITES, s3_delete_setting, s3_reply_empty     \
+    }
+
 /* The first row that matches is chosen. */
 static const struct s3_operation OPERATIONS[] = {
     {TARGET_SERVICE, GET_HEAD, "", "prefix max-buckets continuation-token", 0, s3_list_buckets,
@@ -18,9 +25,9 @@ static const struct s3_operation OPERATIONS[] = {
     {TARGET_BUCKET, EDGE_GET, "location", "", 0, s3_get_location, s3_reply_ok},
     {TARGET_BUCKET, EDGE_GET, "versioning", "", 0, s3_get_versioning, s3_reply_ok},
     {TARGET_BUCKET, EDGE_PUT, "versioning", "", S3_WRITES, s3_put_versioning, s3_reply_ok},
-    {TARGET_BUCKET, EDGE_GET, "cors", "", 0, s3_get_cors, s3_reply_ok},
-    {TARGET_BUCKET, EDGE_PUT, "cors", "", S3_WRITES, s3_put_cors, s3_reply_ok},
-    {TARGET_BUCKET, EDGE_DELETE, "cors", "", S3_WRITES, s3_delete_cors, s3_reply_empty},
+    SETTING("cors", s3_reply_ok),
+    SETTING("tagging", s3_reply_empty),
+    SETTING("encryption", s3_reply_ok),
     {TARGET_BUCKET, EDGE_GET, "uploads",
      "prefix delimiter encoding-type max-uploads key-marker upload-id-marker", 0, s3_list_uploads,
      s3_reply_ok},
@@ -42,6 +49,8 @@ static const struct s3_operation OPERATIONS[] = {
      s3_reply_ok},
     {TARGET_OBJECT, EDGE_DELETE, "tagging", "versionId", S3_WRITES | S3_VERSIONS, s3_put_tags,
      s3_reply_empty},
+    {TARGET_OBJECT, EDGE_GET, "attributes", "versionId", S3_VERSIONS, s3_get_attributes,
+     s3_reply_ok},
     {TARGET_OBJECT, EDGE_POST, "uploads", "", S3_WRITES, s3_create_upload, s3_reply_ok},
     {TARGET_OBJECT, EDGE_PUT, "uploadId", "partNumber", S3_WRITES | S3_COPIES | S3_VERSIONS,
      s3_copy, s3_reply_ok},
@@ -78,16 +87,38 @@ static const struct s3_operation OPERATIONS[] = {
     "bucket-region continuation-token delimiter key-marker marker prefix start-after "             \
     "upload-id-marker version-id-marker"
 
+bool s3_is_selector(struct slice param)
+{
+    return s3_word_any_case(SELECTORS, param).size > 0;
+}
+
 /* A presigned URL may have x-amz-* headers in its query. */
 static bool route_is_header(struct slice param)
 {
     return param.size > 6 && strncasecmp((const char *)param.data, "x-amz-", 6) == 0;
 }
 
+/* boto3 copies the signed headers into a URL of version 2, and a client may send both. */
+static bool route_is_repeated(const struct s3_request *request, const struct s3_pair *param)
+{
+    array_each (const struct s3_pair, header, request->headers.items, request->headers.count)
+        if (slice_equal(header->name, param->name) && slice_equal(header->value, param->value))
+            return true;
+    return false;
+}
+
+/* The AWS SDK for JavaScript presigns an upload with the checksum of the body that it does not have
+ * yet, which is that of no bytes. */
+static bool route_is_placeholder(const struct s3_pair *param)
+{
+    return s3_is(param->name, "x-amz-checksum-crc32") && s3_is(param->value, "AAAAAA==");
+}
+
 static bool route_hoist(struct s3_request *request)
 {
     array_each (const struct s3_pair, param, request->params.items, request->params.count)
         if (route_is_header(param->name) && !edge_words_have(SIGNATURE_PARAMS, param->name) &&
+            !route_is_placeholder(param) && !route_is_repeated(request, param) &&
             !s3_header_add(request, &request->text, param->name, param->value))
             return false;
     return true;
@@ -127,7 +158,8 @@ static bool route_target(struct s3_request *request, struct slice path)
                              &request->key))
         return s3_fail(request, S3_InvalidURI, "the path is not correctly encoded");
     request->bucket = route_host_bucket(request);
-    if (request->bucket.size == 0)
+    request->has_bucket_in_host = request->bucket.size > 0;
+    if (!request->has_bucket_in_host)
         request->bucket = s3_split(&request->key, '/');
     return request->bucket.size + request->key.size == 0 ||
            route_names(request, request->bucket, request->key);
@@ -182,7 +214,7 @@ static bool route_choose(struct s3_request *request)
  * may select an operation that is newer than SELECTORS, and must not turn into a plain write. */
 static bool route_may_ignore(const struct s3_operation *operation, const struct s3_pair *param)
 {
-    if (s3_word_any_case(SELECTORS, param->name).size > 0)
+    if (s3_is_selector(param->name))
         return false;
     if (param->value.size == 0)
         return !(operation->flags & S3_WRITES);
@@ -215,6 +247,54 @@ static bool route_check_params(struct s3_request *request)
     return true;
 }
 
+/* Version 4 signs the x-amz-* parameters as a part of the query, and version 2 as headers. */
+static bool route_read_signature(struct s3_request *request, struct slice method, struct slice path)
+{
+    struct slice header = s3_get(&request->headers, "authorization");
+
+    if (request->operation->flags & S3_FORM)
+        return route_hoist(request);
+    request->signature.is_v2 = header.size > 0
+                                   ? slice_has_prefix(header, slice_text("AWS "))
+                                   : s3_find(&request->params, "AWSAccessKeyId") != NULL;
+    return request->signature.is_v2
+               ? route_hoist(request) && s3_v2_read(request, method, path)
+               : s3_signature_read(request, method, path) && route_hoist(request);
+}
+
+/* --- health checks, at the paths of the HTTP API and at those of MinIO */
+
+static bool route_readiness_known(struct flow *flow, const struct result *result)
+{
+    return result->status != STATUS_OK &&
+           s3_fail((struct s3_request *)flow, S3_ServiceUnavailable, "the peer is not ready");
+}
+
+static bool route_check_readiness(struct s3_request *request)
+{
+    return s3_run_op(request, route_readiness_known, OP_READY, SLICE_NONE, SLICE_NONE);
+}
+
+/* A signed request for such a path is about a bucket. */
+static bool route_is_health_check(struct s3_request *request, struct slice path)
+{
+    static const struct s3_operation live = {.start = s3_done, .reply = s3_reply_ok},
+                                     ready = {.start = route_check_readiness, .reply = s3_reply_ok};
+
+    if (!(request->method & GET_HEAD) || request->params.count > 0 ||
+        s3_find(&request->headers, "authorization") || route_host_bucket(request).size > 0)
+        return false;
+    if (edge_words_have("/livez /minio/health/live", path))
+        request->operation = &live;
+    if (edge_words_have("/readyz /minio/health/ready /minio/health/cluster", path))
+        request->operation = &ready;
+    return request->operation != NULL;
+}
+
+/* --- the first stages */
+
+static s3_stage route_authenticate;
+
 static bool route_read(struct s3_request *request, const struct edge_call *call)
 {
     struct slice lines = slice_of(request->text.data, call->head_bytes.size), line, method;
@@ -230,19 +310,18 @@ static bool route_read(struct s3_request *request, const struct edge_call *call)
     }
     if (!s3_parse_query(call->head->query, &request->text, &request->params))
         return s3_fail(request, S3_InvalidURI, "the query is not correctly encoded");
+    if (route_is_health_check(request, call->head->path))
+        return request->operation->start(request);
     if (!route_target(request, call->head->path) || !route_choose(request))
         return false;
-    if (request->method == EDGE_OPTIONS)
-        return true;
-    if (!(request->operation->flags & S3_FORM) &&
-        !s3_signature_read(request, method, call->head->path))
+    if (request->method != EDGE_OPTIONS &&
+        !(route_read_signature(request, method, call->head->path) && route_check_params(request) &&
+          s3_headers_accept(request) &&
+          (!s3_find(&request->headers, "x-amz-copy-source") || route_source(request)) &&
+          s3_body_init(request)))
         return false;
-    return route_hoist(request) && route_check_params(request) && s3_headers_accept(request) &&
-           (!s3_find(&request->headers, "x-amz-copy-source") || route_source(request)) &&
-           s3_body_init(request);
+    return s3_cors_check(request, route_authenticate);
 }
-
-/* --- the first stages */
 
 static bool route_start(struct s3_request *request)
 {
@@ -259,7 +338,7 @@ static void route_audit(const struct s3_request *request)
     if (operation->target != TARGET_BUCKET || !(request->method & (EDGE_PUT | EDGE_DELETE)))
         return;
     edge_audit_begin(request->conn,
-                     strcmp(operation->selector, "cors") == 0         ? "bucket.cors"
+                     s3_setting_audited(request)                      ? s3_setting_audited(request)
                      : strcmp(operation->selector, "versioning") == 0 ? "bucket.versioning"
                      : request->method == EDGE_PUT                    ? "bucket.create"
                                                                       : "bucket.delete",
@@ -292,7 +371,7 @@ static enum edge_verdict route_build(struct edge_call *call)
     request->conn = call->conn;
     edge_download_init(&request->download, call);
     request->write.condition = request->download.read.condition;
-    s3_settle(request, route_read(request, call) && s3_cors_check(request, route_authenticate));
+    s3_settle(request, route_read(request, call));
     return edge_call_transfer(call, &request->transfer);
 }
 

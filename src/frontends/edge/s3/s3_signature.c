@@ -208,8 +208,7 @@ bool s3_knows_time(struct s3_request *request)
                    "the peer has not compared its clock with other peers yet");
 }
 
-/* Reads the time of signing, and checks it against the clock. */
-static bool signature_time(struct s3_request *request, bool is_presigned)
+bool s3_signature_time(struct s3_request *request, bool is_presigned)
 {
     struct slice text = is_presigned ? s3_get(&request->params, "X-Amz-Date")
                                      : s3_get(&request->headers, "x-amz-date");
@@ -217,8 +216,8 @@ static bool signature_time(struct s3_request *request, bool is_presigned)
     char iso[24];
 
     if (!date_read_utc(text, &signed_ms) &&
-        (is_presigned || text.size > 0 ||
-         !s3_date(s3_get(&request->headers, "date"), now_ms, &signed_ms)))
+        (is_presigned ||
+         !s3_date(text.size > 0 ? text : s3_get(&request->headers, "date"), now_ms, &signed_ms)))
         return s3_fail(request, S3_AccessDenied, "the request needs a valid x-amz-date or Date");
     date_rfc3339(signed_ms, iso);
     (void)snprintf(request->signature.time, sizeof request->signature.time,
@@ -250,14 +249,12 @@ bool s3_signature_read(struct s3_request *request, struct slice method, struct s
                                       : signature_part(parts, "SignedHeaders");
     struct slice payload = s3_get(&request->headers, "x-amz-content-sha256");
 
-    if (algorithm.size == 0 && !s3_find(params, "AWSAccessKeyId"))
+    if (algorithm.size == 0)
         return s3_fail(request, S3_AccessDenied,
                        "the request is not signed; `gossamer s3 key add NAME` makes an access key");
     if (!s3_is(algorithm, ALGORITHM))
-        return s3_fail(request, S3_NotImplemented,
-                       "only Signature Version 4 is supported: use " ALGORITHM
-                       " (in boto3, Config(signature_version=\"s3v4\"))");
-    if (!signature_time(request, is_presigned))
+        return s3_refuse(request, "signature algorithm", algorithm);
+    if (!s3_signature_time(request, is_presigned))
         return false;
     request->signature.signature =
         is_presigned ? s3_get(params, "X-Amz-Signature") : signature_part(parts, "Signature");

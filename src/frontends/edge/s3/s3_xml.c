@@ -105,9 +105,28 @@ struct slice s3_xml_text(const json_t *element)
     return text ? edge_json_slice(text) : slice_text("");
 }
 
+const json_t *s3_xml_element(const json_t *element, const char *name)
+{
+    return json_array_get(json_object_get(element, name), 0);
+}
+
 struct slice s3_xml_child(const json_t *element, const char *name)
 {
-    return s3_xml_text(json_array_get(json_object_get(element, name), 0));
+    return s3_xml_text(s3_xml_element(element, name));
+}
+
+bool s3_xml_has_only(struct s3_request *request, const json_t *element, const char *names)
+{
+    const char *name;
+    json_t *children;
+
+    json_object_foreach ((json_t *)(uintptr_t)element, name, children) {
+        if (name[0] && !edge_words_have(names, slice_text(name)))
+            return s3_refuse(request, "element", slice_text(name));
+        if (json_array_size(children) > 1 && strcmp(name, "Tag") != 0)
+            return s3_fail(request, S3_MalformedXML, "an element is repeated");
+    }
+    return true;
 }
 
 /* --- writing */
@@ -172,17 +191,22 @@ void s3_xml_flag(struct buffer *out, const char *name, bool is_true)
     s3_xml_put(out, name, slice_text(is_true ? "true" : "false"));
 }
 
+void s3_xml_sum(struct buffer *out, const struct s3_stored_sum *sum, bool with_type)
+{
+    char name[24];
+
+    (void)snprintf(name, sizeof name, "Checksum%s", s3_algorithm_name(sum->algorithm));
+    s3_xml_put(out, name, sum->value);
+    if (with_type)
+        s3_xml_put(out, "ChecksumType", slice_text(s3_checksum_type(sum->is_composite)));
+}
+
 void s3_xml_checksum(struct buffer *out, const struct file_write *write)
 {
     struct s3_stored_sum stored = s3_checksum_stored(write->attributes);
-    char name[24];
 
-    if (stored.algorithm == SUM_NONE || write->info.is_plain)
-        return;
-    (void)snprintf(name, sizeof name, "Checksum%s", s3_algorithm_name(stored.algorithm));
-    s3_xml_put(out, name, stored.value);
-    if (write->part == 0)
-        s3_xml_put(out, "ChecksumType", slice_text(s3_checksum_type(stored.is_composite)));
+    if (stored.algorithm != SUM_NONE && !write->info.is_plain)
+        s3_xml_sum(out, &stored, write->part == 0);
 }
 
 void s3_xml_object(struct s3_request *request, const char *root)
