@@ -38,7 +38,9 @@
 #define FILE_VERSIONING_KEY FILE_RESERVED "versioning"
 #define FILE_TAGGING_KEY FILE_RESERVED "tagging"
 #define FILE_ENCRYPTION_KEY FILE_RESERVED "encryption"
-#define FILE_BUCKET_SETTINGS 4u
+#define FILE_POLICY_KEY FILE_RESERVED "policy"
+#define FILE_BLOCK_KEY FILE_RESERVED "public-access-block"
+#define FILE_BUCKET_SETTINGS 6u
 
 /* A field that is 0 has the default that its comment states. */
 struct files_config {

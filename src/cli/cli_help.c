@@ -11,7 +11,7 @@ static const struct help_task {
     {"setup", "init join app login logout", "install production applications"},
     {"data", "kv crdt edit watch export conflicts resolve namespaces redis", "values"},
     {"queries", "sql index", "search"},
-    {"storage", "file s3", "buckets objects upload download"},
+    {"storage", "file s3", "buckets objects upload download public"},
     {"undo", "history rollback purge backup backups restore", "versions recovery"},
     {"web", "site routes route cert apply", "http https tls acme proxy certificates domain"},
     {"discovery", "services service", "consul dns"},

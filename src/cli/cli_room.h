@@ -709,8 +709,8 @@ cli_handler cli_conflicts, cli_crdt_get, cli_crdt_incr, cli_crdt_sadd, cli_crdt_
     cli_space_move, cli_watch;
 /* files/ */
 cli_handler cli_file_put, cli_file_get, cli_file_ls, cli_file_rm, cli_file_sync, cli_s3_key_add,
-    cli_s3_key_list, cli_s3_key_remove, cli_site_deploy, cli_site_rollback, cli_site_ls,
-    cli_site_rm;
+    cli_s3_key_list, cli_s3_key_remove, cli_s3_public_add, cli_s3_public_list, cli_s3_public_remove,
+    cli_site_deploy, cli_site_rollback, cli_site_ls, cli_site_rm;
 /* sql/ */
 cli_handler cli_export, cli_index_add, cli_index_list, cli_index_remove, cli_sql;
 /* transfer/ */

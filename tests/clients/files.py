@@ -296,7 +296,7 @@ def test_a_wrong_checksum_or_an_unsupported_option_changes_nothing(c):
     refused("BadDigest", c.s3.put_object, **at, ContentMD5=base64.b64encode(bytes(16)).decode())
     refused("NotImplemented", c.s3.put_object, **at | {"Body": b""}, ACL="public-read")
     refused("NotImplemented", c.s3.put_object, **at | {"Body": b""}, ServerSideEncryption="AES256")
-    refused("NotImplemented", c.s3.put_object_acl, Bucket="sums", Key="f", ACL="private")
+    refused("NotImplemented", c.s3.put_object_acl, Bucket="sums", Key="f", ACL="authenticated-read")
     assert c.read("sums", "f") == at["Body"]
     wait_until("the refused chunks are deleted", lambda: len(c.keys("sums")) == 1)
 

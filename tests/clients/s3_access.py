@@ -1,5 +1,6 @@
 """Checks who may use a bucket, and its stored settings, with the cluster of files.py."""
 import hashlib
+import json
 
 from files import LARGE, fetch, main, refused
 from s3_options import send
@@ -13,7 +14,7 @@ def test_signature_version_2(c):
     old, at = c.client("all", signature="s3"), {"Bucket": "second", "Key": "a b+ü"}
     old.create_bucket(Bucket="second")
     old.put_object(**at, Body=LARGE, ContentType="text/plain", Metadata={"b": "1", "a": "2"})
-    assert old.list_objects_v2(Bucket="second")["Contents"][0]["Key"] == at["Key"]
+    assert old.list_objects(Bucket="second")["Contents"][0]["Key"] == at["Key"]
     assert old.get_object_tagging(**at)["TagSet"] == []
     refused("SignatureDoesNotMatch", c.client("all", secret="wrong", signature="s3").get_object, **at)
 
@@ -92,6 +93,85 @@ def test_object_attributes(c):
     found = c.other.get_object_attributes(**at, ObjectAttributes=["ETag", "Checksum", "ObjectParts"])
     assert (found["ETag"], found["Checksum"]["ChecksumCRC32"], "ObjectParts" in found) == (
         hashlib.md5(b"x").hexdigest(), "jNwWgw==", False)
+
+
+def allow(bucket, action="s3:GetObject", resource="/*", **more):
+    return {"Effect": "Allow", "Principal": "*", "Action": action,
+            "Resource": f"arn:aws:s3:::{bucket}{resource}", **more}
+
+
+def set_policy(c, bucket, *statements):
+    c.s3.put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Statement": statements}))
+
+
+def test_a_public_prefix_allows_only_reading_its_objects(c):
+    c.s3.create_bucket(Bucket="site")
+    for key in ("img/a.html", "imgs", "secret"):
+        c.s3.put_object(Bucket="site", Key=key, Body=b"<p>", ContentType="text/html")
+    assert fetch(url(c, "site/img/a.html"))[0] == 403
+    for prefix in ("img/", "other/", "img/"):
+        c.tool("s3", "public", "add", f"site/{prefix}")
+    assert c.tool("s3", "public", "ls", "site").stdout.count(b"site/img/*") == 1
+    status, headers, body = fetch(url(c, "site/img/a.html"))
+    assert (status, headers["Content-Security-Policy"], body) == (200, "sandbox", b"<p>")
+    assert fetch(url(c, "site/img/a.html?response-content-type=a/b"))[0] == 400
+    for path in ("site/imgs", "site/secret", "site", "site?prefix=img/", "site?policy", "",
+                 "site?versions", "site/img/a.html?tagging", "site/img/a.html?acl",
+                 "site/img/a.html?versionId=null", "absent/img/a.html"):
+        assert fetch(url(c, path))[0] == 403, path
+    assert fetch(url(c, "site/img/../secret"))[0] == 404
+    for method in ("PUT", "DELETE"):
+        assert fetch(url(c, "site/img/a.html"), method)[0] == 403
+    c.tool("s3", "public", "rm", "site/img", code=4)
+    c.tool("s3", "public", "rm", "site/img/")
+    assert fetch(url(c, "site/img/a.html"))[0] == 403
+    c.tool("s3", "public", "rm", "site")
+    refused("NoSuchBucketPolicy", c.other.get_bucket_policy, Bucket="site")
+
+
+def test_patterns_and_listings_of_a_policy(c):
+    c.s3.create_bucket(Bucket="patterns")
+    set_policy(c, "patterns", allow("patterns", resource="/u/*/?.png"),
+               allow("patterns", "s3:ListBucket", "", Condition={"StringLike": {"s3:prefix": "u/*"}}))
+    expected = {"/u/a/b/%C3%BC.png": 404, "/u//a.png": 404, "/u/a/ab.png": 403, "/u/a/a.pngx": 403,
+                "?prefix=u/a": 200, "?list-type=2&prefix=u/": 200, "?prefix=u": 403, "": 403,
+                "?prefix=x&prefix=u/": 403, "?location": 403}
+    assert {path: fetch(url(c, "patterns" + path))[0] for path in expected} == expected
+
+
+def test_a_policy_that_would_not_be_enforced_is_refused(c):
+    c.s3.create_bucket(Bucket="strict")
+    for change in ({"Effect": "Deny"}, {"Principal": {"AWS": "arn:aws:iam::1:root"}},
+                   {"Action": "s3:*"}, {"Action": ["s3:GetObject", "s3:PutObject"]}, {"Action": []},
+                   {"Resource": "arn:aws:s3:::strict2/*"}, {"Resource": "*"}, {"NotResource": "x"},
+                   {"Resource": "arn:aws:s3:::strict/${aws:username}/*"}, {"Resource": 1},
+                   {"Condition": {"IpAddress": {"aws:SourceIp": "10.0.0.0/8"}}},
+                   {"Condition": {"StringEquals": {"s3:prefix": "a"}}}):
+        refused("MalformedPolicy", c.s3.put_bucket_policy, Bucket="strict",
+                Policy=json.dumps({"Statement": [allow("strict"), allow("strict") | change]}))
+    assert not c.other.get_bucket_policy_status(Bucket="strict")["PolicyStatus"]["IsPublic"]
+    key = "/v1/kv/strict/%01%01files/policy"
+    c.api(key, "PUT", json.dumps({"Statement": [allow("strict")]}).encode())
+    c.api(key.replace("%01%01", "%00"), "PUT", json.dumps({"Statement": [allow("strict")]}).encode())
+    assert fetch(url(c, "strict/k"))[0] == 403
+
+
+def test_an_acl_must_match_the_policy(c):
+    c.s3.create_bucket(Bucket="acls")
+    set_policy(c, "acls", allow("acls", resource="/open"))
+    for key, right, wrong in (("open", "public-read", "private"), ("shut", "private", "public-read")):
+        at = {"Bucket": "acls", "Key": key}
+        refused("NoSuchKey", c.s3.get_object_acl, **at)
+        c.s3.put_object(**at, ACL=right)
+        acl = c.other.get_object_acl(**at)
+        assert [grant["Permission"] for grant in acl["Grants"]] == (
+            ["READ"] * (key == "open") + ["FULL_CONTROL"])
+        c.s3.put_object_acl(**at, ACL=right)
+        c.s3.put_object_acl(**at, AccessControlPolicy={k: acl[k] for k in ("Owner", "Grants")})
+        refused("NotImplemented", c.s3.put_object_acl, **at, ACL=wrong)
+    refused("NotImplemented", c.s3.put_object, Bucket="acls", Key="shut", ACL="public-read")
+    refused("NotImplemented", c.s3.put_bucket_acl, Bucket="acls", ACL="public-read")
+    c.s3.put_bucket_acl(Bucket="acls", ACL="private")
 
 
 def test_health_checks_need_no_signature(c):

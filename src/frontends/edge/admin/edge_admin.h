@@ -23,9 +23,14 @@ json_t *edge_token_json(const struct token *token);
 /* edge_tokens_check_first refuses the token of call->op if it would be the first and lacks the
  * scope admin, because no client could create or revoke tokens afterwards. False: call->fault. */
 bool edge_tokens_check_first(struct edge_call *call);
-edge_build edge_s3_key, edge_s3_keys, edge_tokens_list, edge_tokens_revoke;
-edge_finish edge_s3_key_body, edge_tokens_body;
-edge_render edge_s3_key_reply, edge_s3_keys_reply, edge_tokens_reply;
+edge_build edge_tokens_list, edge_tokens_revoke;
+edge_finish edge_tokens_body;
+edge_render edge_tokens_reply;
+
+/* --- edge_s3.c */
+edge_build edge_s3_key, edge_s3_keys, edge_s3_policy;
+edge_finish edge_s3_key_body, edge_s3_policy_body;
+edge_render edge_s3_key_reply, edge_s3_keys_reply, edge_s3_policy_reply;
 
 /* --- edge_apps.c, edge_apps_show.c */
 /* edge_app_exists returns whether an application has a token or its namespaces. */

@@ -31,6 +31,8 @@ static const struct {
     {"/v1/cluster/keys/{id}", EDGE_DELETE, "cluster-key.remove"},
     {"/v1/s3/keys/{id}", EDGE_PUT, "s3-key.add"},
     {"/v1/s3/keys/{id}", EDGE_DELETE, "s3-key.remove"},
+    {"/v1/s3/buckets/{ns}/policy", EDGE_PUT, "bucket.policy"},
+    {"/v1/s3/buckets/{ns}/policy", EDGE_DELETE, "bucket.policy"},
     {"/v1/routes/{id}", EDGE_PUT, "route.set"},
     {"/v1/routes/{id}", EDGE_DELETE, "route.remove"},
     {"/v1/certificates", EDGE_POST, "certificate.add"},

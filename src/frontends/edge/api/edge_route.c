@@ -2,6 +2,7 @@
  * it on the same row that runs, so a permission cannot be checked on one path and used on another.
  */
 #include "edge_api_impl.h"
+#include "http/edge_policy.h"
 
 #define DEADLINE_TIMEOUT_MS 2000u
 #define DEADLINE_BYTES_PER_MS 1024u
@@ -200,6 +201,16 @@ static const struct edge_route EDGE_ROUTES[] = {
      "201 /v1/s3/keys/GKEXAMPLE {\"name\":\"app\",\"secret_access_key\":\"0123456789abcdef\"}"},
     {"/v1/s3/keys/{id}", EDGE_DELETE, SCOPE_ADMIN, false, 0, "", "", 0, edge_s3_key, NULL, NULL,
      edge_s3_key_reply, "Revoke an access key for S3", "204 /v1/s3/keys/GKEXAMPLE"},
+    {"/v1/s3/buckets/{ns}/policy", GET_HEAD, SCOPE_ADMIN, false, 0, "", "", 0, edge_s3_policy, NULL,
+     NULL, edge_s3_policy_reply, "Show what anyone may read in a bucket",
+     "200 /v1/s3/buckets/strong/policy"},
+    {"/v1/s3/buckets/{ns}/policy", EDGE_PUT, SCOPE_ADMIN, false, POLICY_SIZE_MAX, "", "", 0,
+     edge_s3_policy, edge_s3_policy_body, NULL, edge_s3_policy_reply,
+     "Set what anyone may read in a bucket",
+     "204 /v1/s3/buckets/strong/policy {\"Statement\":[{\"Effect\":\"Allow\",\"Principal\":\"*\","
+     "\"Action\":\"s3:GetObject\",\"Resource\":\"arn:aws:s3:::strong/img/*\"}]}"},
+    {"/v1/s3/buckets/{ns}/policy", EDGE_DELETE, SCOPE_ADMIN, false, 0, "", "", 0, edge_s3_policy,
+     NULL, NULL, edge_s3_policy_reply, "Make a bucket private", "204 /v1/s3/buckets/strong/policy"},
     {"/v1/members", GET_HEAD, SCOPE_READ, false, 0, "state zone tag.", "", OP_MEMBERS,
      edge_cluster_members, NULL, edge_answer_failure, edge_members_reply,
      "List the members, or stream their changes", "200 /v1/members?state=alive"},

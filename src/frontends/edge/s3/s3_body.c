@@ -55,7 +55,7 @@ bool s3_body_init(struct s3_request *request)
     body->is_signed = edge_words_have("STREAMING-AWS4-HMAC-SHA256-PAYLOAD "
                                       "STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER",
                                       kind);
-    if (body->is_signed && request->signature.is_v2)
+    if (body->is_signed && (request->signature.is_v2 || request->signature.is_absent))
         return s3_fail(request, S3_InvalidRequest, "signed chunks need Signature Version 4");
     body->is_chunked = body->is_signed || s3_is(kind, "STREAMING-UNSIGNED-PAYLOAD-TRAILER");
     body->hashes.is_hashed = !body->is_chunked && kind.size > 0 && !s3_is(kind, "UNSIGNED-PAYLOAD");

@@ -79,6 +79,8 @@ bool s3_create_bucket(struct s3_request *request)
         return false;
     if (json_object_size(request->xml) > 1u + !!json_object_get(request->xml, "LocationConstraint"))
         return s3_fail(request, S3_NotImplemented, "a bucket can only have a LocationConstraint");
+    if (s3_is(s3_get(&request->headers, "x-amz-acl"), "public-read"))
+        return s3_fail(request, S3_NotImplemented, "a new bucket is private until it has a policy");
     s3_prepare(request, &request->single);
     file_bucket_create(&request->single);
     return s3_run(request, &request->single.flow, bucket_created);

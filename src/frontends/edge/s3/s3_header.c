@@ -18,7 +18,8 @@ static const struct {
     {"checksum-mode", "ENABLED"},
     {"checksum-type", "COMPOSITE FULL_OBJECT"},
     {"metadata-directive tagging-directive", "COPY REPLACE"},
-    {"acl", "private bucket-owner-read bucket-owner-full-control"}, /* there is only one owner */
+    {"acl", "private bucket-owner-read bucket-owner-full-control public-read"}, /* s3_public.c */
+    {"confirm-remove-self-bucket-access", ""}, /* no policy removes any */
     {"object-ownership", "BucketOwnerEnforced BucketOwnerPreferred ObjectWriter"},
     {"request-payer", "requester"},
     {"bucket-namespace", "global"},

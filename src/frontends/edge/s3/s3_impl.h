@@ -5,6 +5,7 @@
  *   s3_route.c     reads the target and the headers, and chooses the operation
  *   s3_cors.c      reads the bucket's CORS rules, if a browser has sent the request
  *   s3_auth.c      looks up the access key, and verifies the signature
+ *   s3_public.c    or else, without a signature, consults the bucket's policy
  *   s3_request.c   checks that the bucket exists
  *   s3_version.c   finds out whether the bucket has versioning
  *   s3_body.c      decodes and verifies the body: before the operation starts, or for an upload
@@ -22,7 +23,8 @@
 #include "http/edge_http.h"
 
 #define S3_XMLNS " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\""
-#define S3_OWNER "<ID>gossamer</ID><DisplayName>gossamer</DisplayName>"
+#define S3_OWNER_ID "gossamer"
+#define S3_OWNER "<ID>" S3_OWNER_ID "</ID><DisplayName>gossamer</DisplayName>"
 #define S3_STORAGE_CLASS "<StorageClass>STANDARD</StorageClass>"
 #define S3_VERSION_ID "x-amz-version-id: "
 #define S3_PAIRS_MAX 160u /* headers, parameters or form fields of a request */
@@ -64,7 +66,7 @@ struct s3_peer {
 
 struct s3_signature {
     struct slice key_id, scope, signature;
-    bool is_v2;
+    bool is_absent, is_v2;
     size_t bucket_end; /* version 2: where the signed text may have a slash; 0: nowhere */
     char time[17];     /* 20260131T235959Z */
     uint8_t request[S3_SHA256_SIZE];   /* the hash of the canonical request */
@@ -150,6 +152,7 @@ struct s3_operation {
 #define S3_JOINS 32u     /* a checksum header is about the object, and not the body */
 #define S3_DELETES 64u   /* it takes the x-amz-if-match-* headers */
 #define S3_VERSIONS 128u /* it depends on the bucket's versioning */
+#define S3_PUBLIC 256u   /* a policy may allow it without a signature */
 
 struct s3_form {
     struct slice boundary; /* with the line break and the dashes before it */
@@ -307,6 +310,11 @@ static inline struct slice s3_xml_word(const json_t *element, const char *name)
 {
     return s3_trim(s3_xml_child(element, name));
 }
+static inline bool s3_xml_is_true(const json_t *element, const char *name)
+{
+    return text_is_word(s3_xml_word(element, name), "true") ||
+           s3_is(s3_xml_word(element, name), "1");
+}
 /* s3_xml_has_only returns whether all children of an element are among `names`, and only Tag is
  * repeated. Otherwise it sets the error. The element may be NULL. */
 bool s3_xml_has_only(struct s3_request *request, const json_t *element, const char *names);
@@ -352,6 +360,14 @@ bool s3_v2_check(const struct s3_request *request, struct slice text);
 bool s3_authenticate(struct s3_request *request, s3_stage *then);
 /* s3_key_covers returns whether an access key may use a bucket. */
 bool s3_key_covers(const struct s3_key *key, struct slice bucket);
+
+/* --- s3_public.c */
+/* s3_public_check continues with `then` if the bucket's policy allows an unsigned request. */
+bool s3_public_check(struct s3_request *request, s3_stage *then);
+/* s3_acl_admit continues with `after_check`, unless the request has an ACL that would not hold. */
+s3_stage s3_acl_admit;
+/* These return whether request->document is a valid policy or public access block. */
+s3_stage s3_policy_accept, s3_block_accept;
 
 /* --- s3_checksum.c */
 /* s3_checksum_named returns the algorithm of a header such as x-amz-checksum-crc32, or SUM_NONE. */
@@ -455,10 +471,10 @@ s3_stage s3_done;
 
 /* --- the operations */
 s3_stage s3_list_buckets, s3_create_bucket, s3_delete_bucket, s3_get_location, s3_get_versioning,
-    s3_put_versioning, s3_put_setting, s3_get_setting, s3_delete_setting, s3_get_attributes,
-    s3_list_objects, s3_put_object, s3_post_object, s3_get_object, s3_delete_object,
-    s3_delete_objects, s3_copy, s3_get_tags, s3_put_tags, s3_create_upload, s3_upload_part,
-    s3_complete_upload, s3_abort_upload, s3_list_parts, s3_list_uploads;
+    s3_put_versioning, s3_put_setting, s3_get_setting, s3_delete_setting, s3_get_attributes, s3_acl,
+    s3_get_policy_status, s3_list_objects, s3_put_object, s3_post_object, s3_get_object,
+    s3_delete_object, s3_delete_objects, s3_copy, s3_get_tags, s3_put_tags, s3_create_upload,
+    s3_upload_part, s3_complete_upload, s3_abort_upload, s3_list_parts, s3_list_uploads;
 void s3_put_object_reply(struct s3_request *request, struct edge_answer *answer);
 void s3_get_object_reply(struct s3_request *request, struct edge_answer *answer);
 void s3_post_object_reply(struct s3_request *request, struct edge_answer *answer);

@@ -18,7 +18,9 @@ void s3_reply_head(const struct s3_request *request, struct edge_answer *answer,
 void s3_reply_document(const struct s3_request *request, struct edge_answer *answer)
 {
     if (request->response.size > 0)
-        EDGE_PUT(&answer->out, "Content-Type: application/xml\r\n");
+        edge_put_text(&answer->out, request->response.data[0] == '{' /* a policy */
+                                        ? "Content-Type: application/json\r\n"
+                                        : "Content-Type: application/xml\r\n");
     edge_answer_body(answer, s3_slice(&request->response));
 }
 

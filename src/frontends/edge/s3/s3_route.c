@@ -22,21 +22,26 @@ static const struct s3_operation OPERATIONS[] = {
     {TARGET_SERVICE, GET_HEAD, "", "prefix max-buckets continuation-token", 0, s3_list_buckets,
      s3_reply_ok},
     {TARGET_BUCKET, EDGE_OPTIONS, "", "", 0, NULL, s3_reply_ok},
-    {TARGET_BUCKET, EDGE_GET, "location", "", 0, s3_get_location, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_GET, "location", "", S3_PUBLIC, s3_get_location, s3_reply_ok},
     {TARGET_BUCKET, EDGE_GET, "versioning", "", 0, s3_get_versioning, s3_reply_ok},
     {TARGET_BUCKET, EDGE_PUT, "versioning", "", S3_WRITES, s3_put_versioning, s3_reply_ok},
     SETTING("cors", s3_reply_ok),
     SETTING("tagging", s3_reply_empty),
     SETTING("encryption", s3_reply_ok),
+    SETTING("policy", s3_reply_empty),
+    SETTING("publicAccessBlock", s3_reply_ok),
+    {TARGET_BUCKET, EDGE_GET, "policyStatus", "", 0, s3_get_policy_status, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_GET, "acl", "", 0, s3_acl, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_PUT, "acl", "", S3_WRITES, s3_acl, s3_reply_ok},
     {TARGET_BUCKET, EDGE_GET, "uploads",
      "prefix delimiter encoding-type max-uploads key-marker upload-id-marker", 0, s3_list_uploads,
      s3_reply_ok},
     {TARGET_BUCKET, EDGE_GET, "versions", LIST " key-marker version-id-marker", S3_VERSIONS,
      s3_list_objects, s3_reply_ok},
-    {TARGET_BUCKET, EDGE_GET, "list-type", LIST " continuation-token start-after fetch-owner", 0,
-     s3_list_objects, s3_reply_ok},
-    {TARGET_BUCKET, EDGE_GET, "", LIST " marker", 0, s3_list_objects, s3_reply_ok},
-    {TARGET_BUCKET, EDGE_HEAD, "", "", 0, s3_done, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_GET, "list-type", LIST " continuation-token start-after fetch-owner",
+     S3_PUBLIC, s3_list_objects, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_GET, "", LIST " marker", S3_PUBLIC, s3_list_objects, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_HEAD, "", "", S3_PUBLIC, s3_done, s3_reply_ok},
     {TARGET_BUCKET, EDGE_PUT, "", "", S3_WRITES | S3_NEW_BUCKET, s3_create_bucket, s3_reply_ok},
     {TARGET_BUCKET, EDGE_DELETE, "", "", S3_WRITES | S3_VERSIONS, s3_delete_bucket, s3_reply_empty},
     {TARGET_BUCKET, EDGE_POST, "delete", "", S3_WRITES | S3_VERSIONS, s3_delete_objects,
@@ -49,6 +54,8 @@ static const struct s3_operation OPERATIONS[] = {
      s3_reply_ok},
     {TARGET_OBJECT, EDGE_DELETE, "tagging", "versionId", S3_WRITES | S3_VERSIONS, s3_put_tags,
      s3_reply_empty},
+    {TARGET_OBJECT, EDGE_GET, "acl", "versionId", S3_VERSIONS, s3_acl, s3_reply_ok},
+    {TARGET_OBJECT, EDGE_PUT, "acl", "versionId", S3_WRITES | S3_VERSIONS, s3_acl, s3_reply_ok},
     {TARGET_OBJECT, EDGE_GET, "attributes", "versionId", S3_VERSIONS, s3_get_attributes,
      s3_reply_ok},
     {TARGET_OBJECT, EDGE_POST, "uploads", "", S3_WRITES, s3_create_upload, s3_reply_ok},
@@ -61,7 +68,8 @@ static const struct s3_operation OPERATIONS[] = {
     {TARGET_OBJECT, EDGE_POST, "uploadId", "", S3_WRITES | S3_JOINS | S3_VERSIONS,
      s3_complete_upload, s3_reply_ok},
     {TARGET_OBJECT, EDGE_DELETE, "uploadId", "", S3_WRITES, s3_abort_upload, s3_reply_empty},
-    {TARGET_OBJECT, GET_HEAD, "", READ, S3_VERSIONS, s3_get_object, s3_get_object_reply},
+    {TARGET_OBJECT, GET_HEAD, "", READ, S3_VERSIONS | S3_PUBLIC, s3_get_object,
+     s3_get_object_reply},
     {TARGET_OBJECT, EDGE_PUT, "", "", S3_WRITES | S3_COPIES | S3_VERSIONS, s3_copy, s3_reply_ok},
     {TARGET_OBJECT, EDGE_PUT, "", "", S3_WRITES | S3_STREAMS | S3_VERSIONS, s3_put_object,
      s3_put_object_reply},
@@ -335,7 +343,8 @@ static void route_audit(const struct s3_request *request)
 {
     const struct s3_operation *operation = request->operation;
 
-    if (operation->target != TARGET_BUCKET || !(request->method & (EDGE_PUT | EDGE_DELETE)))
+    if (operation->target != TARGET_BUCKET || !(request->method & (EDGE_PUT | EDGE_DELETE)) ||
+        operation->start == s3_acl)
         return;
     edge_audit_begin(request->conn,
                      s3_setting_audited(request)                      ? s3_setting_audited(request)
@@ -358,7 +367,8 @@ static bool route_authenticate(struct s3_request *request)
 {
     if (request->operation->flags & S3_FORM)
         return s3_post_object(request);
-    return s3_authenticate(request, route_authenticated);
+    return request->signature.is_absent ? s3_public_check(request, route_authenticated)
+                                        : s3_authenticate(request, route_authenticated);
 }
 
 static enum edge_verdict route_build(struct edge_call *call)

@@ -19,6 +19,9 @@ static const struct setting {
     {"tagging", FILE_TAGGING_KEY, "bucket.tagging", S3_NoSuchTagSet, setting_check_tags},
     {"encryption", FILE_ENCRYPTION_KEY, "bucket.encryption",
      S3_ServerSideEncryptionConfigurationNotFoundError, setting_check_encryption},
+    {"policy", FILE_POLICY_KEY, "bucket.policy", S3_NoSuchBucketPolicy, s3_policy_accept},
+    {"publicAccessBlock", FILE_BLOCK_KEY, "bucket.public-access-block",
+     S3_NoSuchPublicAccessBlockConfiguration, s3_block_accept},
 };
 
 static const struct setting *setting_of(const struct s3_request *request)

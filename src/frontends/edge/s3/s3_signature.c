@@ -250,8 +250,7 @@ bool s3_signature_read(struct s3_request *request, struct slice method, struct s
     struct slice payload = s3_get(&request->headers, "x-amz-content-sha256");
 
     if (algorithm.size == 0)
-        return s3_fail(request, S3_AccessDenied,
-                       "the request is not signed; `gossamer s3 key add NAME` makes an access key");
+        return request->signature.is_absent = true;
     if (!s3_is(algorithm, ALGORITHM))
         return s3_refuse(request, "signature algorithm", algorithm);
     if (!s3_signature_time(request, is_presigned))

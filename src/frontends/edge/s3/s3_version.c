@@ -15,7 +15,7 @@ static bool versioning_known(struct s3_request *request)
 {
     if (request->versioning.base.error.status == STATUS_MISSING)
         return s3_fail(request, S3_NoSuchBucket, "there is no such bucket");
-    return s3_succeeded(request, &request->versioning.base) && request->after_check(request);
+    return s3_succeeded(request, &request->versioning.base) && s3_acl_admit(request);
 }
 
 static bool versioning_source_known(struct s3_request *request)
@@ -30,7 +30,7 @@ static bool versioning_source_known(struct s3_request *request)
 bool s3_versioning_read(struct s3_request *request)
 {
     if (!(request->operation->flags & S3_VERSIONS))
-        return request->after_check(request);
+        return s3_acl_admit(request);
     if (request->source_bucket.size > 0)
         return versioning_run(request, request->source_bucket, versioning_source_known);
     return versioning_run(request, request->bucket, versioning_known);

@@ -1,0 +1,142 @@
+/* cli_s3_public.c: `gossamer s3 public`, which edits the policy of a bucket. The write depends on
+ * the entity tag, so that it cannot undo a concurrent change. */
+#include "cli_file.h"
+
+#define ARN "arn:aws:s3:::"
+
+struct public_policy {
+    char path[CLI_URL_MAX];
+    const char *prefix;
+    json_t *json, *resource; /* the second stands for the objects with the prefix */
+    struct cli_reply reply;
+};
+
+static void public_close(struct public_policy *policy)
+{
+    json_decref(policy->json);
+    json_decref(policy->resource);
+    cli_reply_close(&policy->reply);
+}
+#define public_auto __attribute__((cleanup(public_close))) struct public_policy
+
+/* Returns a member of a policy as an array, into which it turns a single value. */
+static json_t *public_list(json_t *object, const char *name)
+{
+    json_t *value = json_object_get(object, name);
+
+    if (!json_is_array(value))
+        (void)json_object_set_new(object, name, json_pack("[O]", value));
+    return json_object_get(object, name);
+}
+
+static int public_read(const struct cli *cli, struct public_policy *policy)
+{
+    const char *text = cli->arguments[0];
+    size_t size = strcspn(text, "/");
+
+    policy->prefix = text + size + (text[size] == '/');
+    policy->resource = json_pack("s+%+++", ARN, text, size, "/", policy->prefix, "*");
+    if (size == 0 || !policy->resource || strpbrk(text, "*?") || strstr(text, "${"))
+        return cli_fail(CLI_USAGE, cli->command->example,
+                        "give BUCKET or BUCKET/PREFIX, without *, ? or ${");
+    cli_url(policy->path, "/v1/s3/buckets/", slice_of(text, size));
+    cli_url_append(policy->path, "/policy");
+    return cli_ask_json(cli, &(struct cli_request){.method = "GET", .path = policy->path},
+                        &policy->json, &policy->reply);
+}
+
+static int public_write(const struct cli *cli, struct public_policy *policy, const char *done)
+{
+    bool is_empty = json_array_size(public_list(policy->json, "Statement")) == 0;
+    const char *etag = policy->reply.etag[0] ? policy->reply.etag : NULL;
+
+    return cli_change(cli,
+                      &(struct cli_request){.method = is_empty ? "DELETE" : "PUT",
+                                            .path = policy->path,
+                                            .json = is_empty ? NULL : policy->json,
+                                            .if_match = etag,
+                                            .is_new = !etag},
+                      done);
+}
+
+/* Removes the resource from all statements, and returns whether one had it. */
+static bool public_drop(struct public_policy *policy)
+{
+    json_t *statements = public_list(policy->json, "Statement");
+    bool is_found = false;
+
+    for (size_t i = json_array_size(statements); i-- > 0;) {
+        json_t *resources = public_list(json_array_get(statements, i), "Resource");
+
+        for (size_t k = json_array_size(resources); k-- > 0;)
+            if (json_equal(json_array_get(resources, k), policy->resource))
+                is_found |= json_array_remove(resources, k) == 0;
+        if (json_array_size(resources) == 0)
+            (void)json_array_remove(statements, i);
+    }
+    return is_found;
+}
+
+int cli_s3_public_add(struct cli *cli)
+{
+    public_auto policy = {0};
+    int code = public_read(cli, &policy);
+    json_auto_t *statement =
+        json_pack("{s:s, s:{s:[s]}, s:[s], s:[O]}", "Effect", "Allow", "Principal", "AWS", "*",
+                  "Action", "s3:GetObject", "Resource", policy.resource);
+    json_t *statements = public_list(policy.json, "Statement"), *other;
+    bool is_new = true;
+    size_t at;
+
+    if (code != CLI_DONE)
+        return code;
+    json_array_foreach (statements, at, other)
+        is_new &= !json_equal(other, statement);
+    if (is_new)
+        (void)json_array_append(statements, statement);
+    return public_write(cli, &policy, "anyone can now read these objects, but not list them");
+}
+
+int cli_s3_public_remove(struct cli *cli)
+{
+    public_auto policy = {0};
+    int code = public_read(cli, &policy);
+
+    if (code != CLI_DONE)
+        return code;
+    if (!policy.prefix[0] ? !policy.reply.etag[0] : !public_drop(&policy))
+        return cli_fail(CLI_NOT_FOUND, "`gossamer s3 public list BUCKET` shows what is public",
+                        "the policy does not name %s", cli->arguments[0]);
+    if (!policy.prefix[0])
+        (void)json_array_clear(public_list(policy.json, "Statement"));
+    return public_write(cli, &policy,
+                        json_array_size(public_list(policy.json, "Statement")) == 0
+                            ? "the bucket is private"
+                            : "removed; `gossamer s3 public list` shows what is still public");
+}
+
+int cli_s3_public_list(struct cli *cli)
+{
+    static const struct cli_column columns[] = {
+        {"ACTION", "action", false}, {"RESOURCE", "resource", false}, {"CONDITION", "if", false}};
+    public_auto policy = {0};
+    json_auto_t *rows = json_array();
+    int code = public_read(cli, &policy);
+    json_t *statement, *action, *resource;
+    size_t i, j, k;
+
+    if (code != CLI_DONE || cli->is_json)
+        return code != CLI_DONE ? code : cli_put_json(json_incref(policy.json));
+    json_array_foreach (public_list(policy.json, "Statement"), i, statement) {
+        char condition[256] = "";
+
+        (void)json_dumpb(json_object_get(statement, "Condition"), condition, sizeof(condition) - 1,
+                         0);
+        json_array_foreach (public_list(statement, "Action"), j, action)
+            json_array_foreach (public_list(statement, "Resource"), k, resource)
+                (void)json_array_append_new(rows, json_pack("{s:O, s:O, s:o*}", "action", action,
+                                                            "resource", resource, "if",
+                                                            json_string(condition)));
+    }
+    return cli_list(rows, COLUMNS(columns), "the bucket is private");
+}

@@ -1,0 +1,181 @@
+/* edge_s3.c: the routes under /v1/s3, for what an operator sets up for S3 clients. */
+#include "edge_admin.h"
+#include "http/edge_policy.h"
+
+/* --- access keys. The client chooses the id and the secret, so it can keep those of another
+ * server. Only a backup requests secrets. */
+
+#define ID_SIZE_MIN 3u
+#define SECRET_SIZE_MIN 8u
+
+/* Returns whether a text has a permitted size, and only visible ASCII other than `excluded`. */
+static bool key_is_word(struct slice text, size_t size_min, const char *excluded)
+{
+    for (size_t i = 0; i < text.size; i++)
+        if (text.data[i] <= ' ' || text.data[i] > '~' || strchr(excluded, text.data[i]))
+            return false;
+    return text.size >= size_min && text.size <= S3_KEY_SIZE_MAX;
+}
+
+static void key_op(struct edge_call *call, enum op_kind kind)
+{
+    edge_kv_kind(call, kind);
+    call->op->ns = slice_text(S3_KEYS_NAMESPACE);
+    call->op->consistency = CONSISTENCY_QUORUM;
+    call->op->sloppy = SLOPPY_NO;
+}
+
+enum edge_verdict edge_s3_key(struct edge_call *call)
+{
+    bool is_put = call->head->method == EDGE_PUT;
+
+    key_op(call, is_put ? OP_PUT : OP_DELETE);
+    if (!key_is_word(call->parts[0], ID_SIZE_MIN, "/,=%"))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "the id of an access key must be 3 to 128 visible ASCII characters "
+                               "other than / , = %");
+    call->op->key = call->slot->key = edge_call_copy(call, call->parts[0]);
+    call->op->condition = is_put ? CONDITION_ABSENT : CONDITION_EXISTS;
+    call->op->kv.ttl_ms = is_put ? TTL_MAX_MS : 0; /* not the TTL of _default */
+    return VERDICT_OP;
+}
+
+enum edge_verdict edge_s3_key_body(struct edge_call *call, struct slice body)
+{
+    json_auto_t *key = edge_json_read(call, body);
+    const char *name = "", *secret = "", *bucket = NULL;
+    struct buffer *stored = &call->slot->base.body;
+    int is_read_only = 0;
+
+    if (!key)
+        return VERDICT_FAULT;
+    if (json_unpack(key, "{s:s, s:s, s?s, s?b !}", "name", &name, "secret_access_key", &secret,
+                    "bucket", &bucket, "read_only", &is_read_only) != 0 ||
+        strlen(name) > TOKEN_NAME_MAX || !name[0] || !edge_is_utf8(slice_text(name)))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "an access key needs a `name` of 1 to 64 bytes and a "
+                               "`secret_access_key`, and may have `bucket` and `read_only`");
+    if (!key_is_word(slice_text(secret), SECRET_SIZE_MIN, ""))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "the secret must be 8 to 128 visible ASCII characters");
+    if (bucket && !edge_ns_check(call->fault, slice_text(bucket)))
+        return VERDICT_FAULT;
+    if (!edge_json_dump(stored, key))
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
+    call->op->kv.body = slice_of(stored->data, stored->size);
+    return VERDICT_OP;
+}
+
+static json_t *key_json(const struct edge_answer *answer, struct slice id, struct slice stored,
+                        uint64_t created_ms)
+{
+    json_auto_t *key = json_loadb((const char *)stored.data, stored.size, 0, NULL);
+
+    return json_pack("{s:o, s:O?, s:O?, s:b, s:o, s:O*}", "access_key_id", edge_json_text(id),
+                     "name", json_object_get(key, "name"), "bucket", json_object_get(key, "bucket"),
+                     "read_only", json_is_true(json_object_get(key, "read_only")), "created",
+                     edge_json_time(created_ms), "secret_access_key",
+                     answer->slot->shows_secrets ? json_object_get(key, "secret_access_key")
+                                                 : NULL);
+}
+
+void edge_s3_key_reply(struct edge_answer *answer, const struct result *result)
+{
+    const struct buffer *stored = &answer->slot->base.body;
+    bool is_put = answer->slot->kind == OP_PUT;
+
+    if (result->status == STATUS_PRECONDITION || result->status == STATUS_MISSING) {
+        edge_answer_problem(answer, NULL, is_put ? PROBLEM_CONFLICT : PROBLEM_NOT_FOUND,
+                            is_put ? "an access key with this id exists"
+                                   : "there is no access key with this id",
+                            NULL);
+    } else if (result->status != STATUS_OK) {
+        edge_answer_refuse(answer, result);
+    } else if (is_put) {
+        edge_json_reply(answer, 201, result,
+                        key_json(answer, answer->slot->key, slice_of(stored->data, stored->size),
+                                 answer->edge->wall_ms));
+    } else {
+        edge_answer_no_content(answer, result);
+    }
+}
+
+enum edge_verdict edge_s3_keys(struct edge_call *call)
+{
+    key_op(call, OP_LIST);
+    call->op->list = (struct op_list){.limit = LIST_LIMIT_MAX, .with_values = true};
+    return edge_query_flag(call, "secrets", &call->slot->shows_secrets) ? VERDICT_OP
+                                                                        : VERDICT_FAULT;
+}
+
+void edge_s3_keys_reply(struct edge_answer *answer, const struct result *result)
+{
+    json_t *keys = json_array();
+
+    array_each (const struct result_item, item, result->list.items, result->list.item_count)
+        edge_json_add(keys, key_json(answer, item->key, item->value.body, item->value.modified_ms));
+    edge_json_reply(answer, 200, result,
+                    json_pack("{s:o, s:b}", "keys", keys, "truncated", result->list.is_truncated));
+}
+
+/* --- the policy of a bucket */
+
+static bool bucket_is_known(struct edge_call *call)
+{
+    return edge_call_ns(call) &&
+           (edge_is_strong(call->edge, call->slot->ns) ||
+            edge_refuse(call->fault, PROBLEM_NOT_FOUND, "there is no such bucket"));
+}
+
+enum edge_verdict edge_s3_policy(struct edge_call *call)
+{
+    enum edge_method method = call->head->method;
+
+    edge_kv_kind(call, method == EDGE_PUT ? OP_PUT : method == EDGE_DELETE ? OP_DELETE : OP_GET);
+    call->op->key = slice_text(FILE_POLICY_KEY);
+    call->op->consistency = CONSISTENCY_QUORUM;
+    call->op->sloppy = SLOPPY_NO;
+    return bucket_is_known(call) && (call->op->kind == OP_GET || edge_condition_parse(call))
+               ? VERDICT_OP
+               : VERDICT_FAULT;
+}
+
+enum edge_verdict edge_s3_policy_body(struct edge_call *call, struct slice body)
+{
+    json_auto_t *policy = edge_json_read(call, body);
+    struct buffer *stored = &call->slot->base.body;
+    const char *reason;
+
+    if (!policy)
+        return VERDICT_FAULT;
+    if (!edge_json_dump(stored, policy))
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
+    if ((reason = edge_policy_check(buffer_slice(stored), call->slot->ns)))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, reason);
+    call->op->kv.body = buffer_slice(stored);
+    call->op->kv.needs_strong = true;
+    file_put_permanently(call->op);
+    return VERDICT_OP;
+}
+
+void edge_s3_policy_reply(struct edge_answer *answer, const struct result *result)
+{
+    bool is_found = result->value_count > 0 && !result->values[0].is_tombstone;
+
+    if (result->status != STATUS_MISSING && edge_answer_failure(answer, result))
+        return;
+    if (answer->slot->kind != OP_GET) {
+        edge_answer_no_content(answer, result);
+        return;
+    }
+    edge_answer_uncached(answer, 200, result);
+    EDGE_PUT(&answer->out, "Content-Type: application/json\r\n");
+    if (is_found) {
+        EDGE_PUT(&answer->out, "ETag: ");
+        edge_put_etag(&answer->out, result->values[0].etag, "");
+        EDGE_PUT(&answer->out, "\r\n");
+    }
+    edge_answer_body(answer, is_found
+                                 ? result->values[0].body
+                                 : slice_text("{\"Version\":\"2012-10-17\",\"Statement\":[]}"));
+}
