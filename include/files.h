@@ -184,6 +184,7 @@ enum file_outcome {
     FILE_SMALL_PART,   /* a part other than the last is below `part_min` */
     FILE_NO_VERSION,   /* there is no such version; for file_update, it is not the current one */
     FILE_CANCELLED,    /* by file_write_cancel, or by a file_join */
+    FILE_PROTECTED,    /* the change would erase history that the operator has set up */
     FILE_OUTCOMES
 };
 
@@ -394,14 +395,21 @@ struct file_versioning {
     struct file_flow base;
     /* Parameters. */
     enum file_versioning_state wanted; /* VERSIONING_OFF: the state is only read */
-    bool is_exact; /* it also recognizes VERSIONING_SUSPENDED in a bucket without history */
+    bool is_exact;  /* it also recognizes VERSIONING_SUSPENDED in a bucket without history */
+    bool may_erase; /* the client may erase history that the operator has set up */
     /* Outcome, with base.versioned_ms. */
     enum file_versioning_state state;
     bool has_history;
+    bool is_protected; /* the client must not erase any version */
+    /* Private. */
+    bool is_forever, is_operators;
 };
 
 /* file_versioning_start reads or sets the state. Enabling turns the history on, unless it is. */
 void file_versioning_start(struct file_versioning *versioning);
+/* file_version_make returns the version of the next write or delete in that bucket. */
+struct file_version file_version_make(const struct file_versioning *versioning, uint64_t wall_ms,
+                                      struct prng *prng);
 /* Returns when versioning began, from a value of FILE_VERSIONING_KEY and its modification time. */
 uint64_t file_versioning_since(struct slice value, uint64_t modified_ms);
 /* Stores that time in a value that has none, so that the value can be written again later. */

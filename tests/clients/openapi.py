@@ -406,7 +406,7 @@ def files(call: Checker) -> None:
     call("GET /v1/files/bucket/a", Range="bytes=0-0")
     call("GET /v1/files/bucket?delimiter=/")
     call("DELETE /v1/files/bucket/a")
-    call("PUT /v1/s3/keys/KEY", {"name": "app", "secret_access_key": "12345678"})
+    call("PUT /v1/s3/keys/KEY", {"name": "app", "secret_access_key": "12345678", "buckets": ["a"]})
     call("GET /v1/s3/keys")
     call("GET /v1/s3/keys?secrets=true")
     call("DELETE /v1/s3/keys/KEY")

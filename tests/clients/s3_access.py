@@ -174,6 +174,41 @@ def test_an_acl_must_match_the_policy(c):
     c.s3.put_bucket_acl(Bucket="acls", ACL="private")
 
 
+def test_a_key_may_name_several_buckets(c):
+    for bucket in ("one", "two", "twofold"):
+        c.s3.create_bucket(Bucket=bucket)
+    key = json.loads(c.tool("s3", "key", "add", "pair", "--bucket", "one,two", "-o", "json").stdout)
+    pair = c.client(key["access_key_id"], secret=key["secret_access_key"])
+    assert [row["Name"] for row in pair.list_buckets()["Buckets"]] == ["one", "two"]
+    pair.put_object(Bucket="one", Key="k")
+    pair.copy_object(Bucket="two", Key="k", CopySource="one/k")
+    refused("AccessDenied", pair.put_object, Bucket="twofold", Key="k")
+    c.tool("s3", "key", "add", "odd", "--bucket", "one,", code=2)
+
+
+def test_only_a_privileged_key_erases_the_operators_history(c):
+    strong = c.client("strong", privileged=True)
+
+    def versioning(client, bucket, status):
+        client.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": status})
+
+    for bucket, history in (("month", "30d"), ("always", "forever")):
+        at = {"Bucket": bucket, "Key": "k"}
+        c.tool("namespaces", "set", bucket, "conflict=strong", f"history={history}")
+        c.s3.put_object(**at, Body=b"first")
+        refused("AccessDenied", versioning, client=c.s3, bucket=bucket, status="Suspended")
+        versioning(c.s3, bucket, "Enabled")
+        versioning(strong, bucket, "Suspended")
+        assert c.s3.put_object(**at, Body=b"second")["VersionId"] != "null"
+        c.s3.delete_object(**at)
+        refused("AccessDenied", c.s3.delete_object, **at, VersionId="null")
+        assert c.s3.delete_objects(Bucket=bucket, Delete={"Objects": [
+            {"Key": "k", "VersionId": "null"}]})["Errors"][0]["Code"] == "AccessDenied"
+        assert c.read(bucket, "k", VersionId="null") == b"first"
+        strong.delete_object(**at, VersionId="null")
+        refused("NoSuchVersion", c.other.get_object, **at, VersionId="null")
+
+
 def test_health_checks_need_no_signature(c):
     paths = ["livez", "readyz", "minio/health/live", "minio/health/ready"]
     assert [fetch(url(c, path))[0] for path in paths] == [200] * 4

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
+#include "text.h"
+
 /* Characters, as many as in the keys of AWS. */
 #define S3_ID_SIZE 20
 #define S3_SECRET_SIZE 40
@@ -20,6 +22,24 @@ static bool key_random(char *text, size_t size)
     return true;
 }
 
+/* One bucket is sent as `bucket`, which an older peer accepts too. */
+static bool key_limit(json_t *key, const char *list)
+{
+    json_t *names;
+    bool is_valid = true;
+
+    if (!strchr(list, ','))
+        return json_object_set_new(key, "bucket", json_string(list)) == 0;
+    names = json_array();
+    for (struct slice rest = slice_text(list); rest.data;) {
+        struct slice name = text_split(&rest, ',');
+
+        is_valid &=
+            json_array_append_new(names, json_stringn((const char *)name.data, name.size)) == 0;
+    }
+    return json_object_set_new(key, "buckets", names) == 0 && is_valid;
+}
+
 int cli_s3_key_add(struct cli *cli)
 {
     char id[S3_ID_SIZE + 1] = "GK", secret[S3_SECRET_SIZE + 1], path[64], *body;
@@ -30,11 +50,10 @@ int cli_s3_key_add(struct cli *cli)
 
     if (!key_random(id + 2, S3_ID_SIZE - 2) || !key_random(secret, S3_SECRET_SIZE))
         return cli_fail(CLI_FAILURE, NULL, "cannot get random bytes: %s", strerror(errno));
-    key = json_pack("{s:s, s:s, s:b}", "name", cli->arguments[0], "secret_access_key", secret,
-                    "read_only", cli->options[OPTION_READ_ONLY] != NULL);
-    body = bucket && json_object_set_new(key, "bucket", json_string(bucket)) != 0
-               ? NULL
-               : json_dumps(key, JSON_COMPACT);
+    key = json_pack("{s:s, s:s, s:b, s:o*}", "name", cli->arguments[0], "secret_access_key", secret,
+                    "read_only", cli->options[OPTION_READ_ONLY] != NULL, "privileged",
+                    cli->options[OPTION_PRIVILEGED] ? json_true() : NULL);
+    body = bucket && !key_limit(key, bucket) ? NULL : json_dumps(key, JSON_COMPACT);
     json_decref(key);
     if (!body)
         return cli_fail(CLI_USAGE, NULL, "the name and the bucket must be valid UTF-8");
@@ -56,14 +75,18 @@ int cli_s3_key_add(struct cli *cli)
 
 int cli_s3_key_list(struct cli *cli)
 {
-    static const struct cli_column columns[] = {{"ID", "access_key_id", false},
-                                                {"NAME", "name", false},
-                                                {"BUCKET", "bucket", false},
-                                                {"READ-ONLY", "read_only", false},
-                                                {"CREATED", "created", false}};
+    static const struct cli_column columns[] = {
+        {"ID", "access_key_id", false}, {"NAME", "name", false},
+        {"BUCKET", "buckets", false},   {"READ-ONLY", "read_only", false},
+        {"CREATED", "created", false},  {"PRIVILEGED", "privileged", false}};
     json_auto_t *json = NULL;
     int code = cli_get_answer(cli, "/v1/s3/keys", &json);
+    json_t *key;
+    size_t at;
 
+    json_array_foreach (json_object_get(json, "keys"), at, key)
+        if (!json_object_get(key, "buckets")) /* from an older peer */
+            (void)json_object_set(key, "buckets", json_object_get(key, "bucket"));
     if (json)
         code = cli_list(json_object_get(json, "keys"), COLUMNS(columns),
                         "there are no access keys; create one with `gossamer s3 key add NAME`");

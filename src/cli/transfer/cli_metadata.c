@@ -166,8 +166,10 @@ static void restore_s3_key(struct metadata *job, json_t *item)
     cli_url_append(path, CLI_TEXT(item, "access_key_id")); /* the peer does not decode it */
     (void)json_object_del(item, "access_key_id");
     (void)json_object_del(item, "created");
-    if (!cli_string(item, "bucket"))
+    if (!cli_string(item, "bucket")) {
         (void)json_object_del(item, "bucket");
+        (void)json_object_del(item, "buckets");
+    }
     metadata_send(
         job, &(struct cli_request){.method = "PUT", .path = path, .json = item, .expected = 409},
         path);

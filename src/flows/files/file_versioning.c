@@ -1,9 +1,10 @@
 /* file_versioning.c: reads and changes whether a bucket has versioning. That needs the namespace's
  * history, and the key FILE_VERSIONING_KEY:
  *
- *   state u8 | versioned_ms u64, or 0 for the time of this value
+ *   state u8 | versioned_ms u64, or 0 for the time of this value | [is_operators u8]
  *
- * That time comes from the same clock as the times of the files. */
+ * That time comes from the same clock as the times of the files. A history is the operator's
+ * unless enabling versioning has turned it on, and it is still unlimited. */
 #include "files_impl.h"
 
 static bool versioning_read_key(struct file_versioning *versioning, flow_step *step)
@@ -27,10 +28,25 @@ static bool versioning_found(struct flow *flow, const struct result *result)
     versioning->state = read_u8(&in) == VERSIONING_ENABLED && versioning->has_history
                             ? VERSIONING_ENABLED
                             : VERSIONING_SUSPENDED;
+    (void)read_u64(&in);
+    versioning->is_operators = read_u8(&in) != 0;
+    versioning->is_protected &= versioning->is_operators || !versioning->is_forever;
     if (versioning->has_history)
         versioning->base.versioned_ms =
             file_versioning_since(result->values[0].body, result->values[0].modified_ms);
     return false;
+}
+
+struct file_version file_version_make(const struct file_versioning *versioning, uint64_t wall_ms,
+                                      struct prng *prng)
+{
+    struct file_version version = {.has_id = versioning->base.versioned_ms != 0};
+
+    if (version.has_id && (versioning->state == VERSIONING_ENABLED || versioning->is_protected))
+        file_id_make(version.id, wall_ms, prng);
+    else
+        version.has_removed = version.has_id; /* it replaces the null version */
+    return version;
 }
 
 uint64_t file_versioning_since(struct slice value, uint64_t modified_ms)
@@ -57,7 +73,7 @@ static bool versioning_store(struct flow *flow, const struct result *result)
 {
     struct file_versioning *versioning = (struct file_versioning *)flow;
     struct file_flow *base = &versioning->base;
-    uint8_t value[9] = {(uint8_t)versioning->wanted};
+    uint8_t value[10] = {(uint8_t)versioning->wanted};
 
     if (result->kind == OP_GET)
         (void)versioning_found(flow, result);
@@ -65,7 +81,10 @@ static bool versioning_store(struct flow *flow, const struct result *result)
         file_fail(base, result);
     if (base->outcome != FILE_OK)
         return false;
+    if (versioning->wanted == VERSIONING_SUSPENDED && versioning->is_protected)
+        return file_finish(base, FILE_PROTECTED); /* each write would then erase a version */
     bytes_store_u64(value + 1, base->versioned_ms);
+    value[9] = result->kind == OP_GET && (versioning->is_operators || !versioning->has_history);
     file_op(base, versioning_stored, OP_PUT, base->bucket, slice_text(FILE_VERSIONING_KEY));
     flow->op.kv.body = file_keep(&base->request, slice_of(value, sizeof value));
     file_put_permanently(&flow->op);
@@ -83,6 +102,9 @@ static bool versioning_settings_read(struct flow *flow, const struct result *res
     if (result->status != STATUS_OK)
         return file_fail(base, result);
     versioning->has_history = space->history_ms > 0;
+    versioning->is_forever = space->history_ms == HISTORY_FOREVER_MS;
+    versioning->is_operators = true; /* until the key shows otherwise */
+    versioning->is_protected = versioning->has_history && !versioning->may_erase;
     if (versioning->wanted == VERSIONING_OFF)
         return (versioning->has_history || versioning->is_exact) &&
                versioning_read_key(versioning, versioning_found);

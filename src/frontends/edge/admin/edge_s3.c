@@ -40,26 +40,51 @@ enum edge_verdict edge_s3_key(struct edge_call *call)
     return VERDICT_OP;
 }
 
+/* The stored key has the first of its buckets in `bucket`, which is all that older peers read. */
+static bool key_read_buckets(struct edge_call *call, json_t *key)
+{
+    json_t *one = json_object_get(key, "bucket"), *all = json_object_get(key, "buckets"), *name;
+    size_t at;
+
+    if (!all && one)
+        (void)json_object_set_new(key, "buckets", all = json_pack("[O]", one));
+    if (all && (json_array_size(all) < 1 || json_array_size(all) > S3_KEY_BUCKETS_MAX ||
+                (one && !json_equal(one, json_array_get(all, 0)))))
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "`buckets` must list 1 to 16 names, and excludes another `bucket`");
+    json_array_foreach (all, at, name)
+        if (!edge_ns_check(call->fault, edge_json_slice(name)))
+            return false;
+    if (all)
+        (void)json_object_set(key, "bucket", json_array_get(all, 0));
+    return true;
+}
+
 enum edge_verdict edge_s3_key_body(struct edge_call *call, struct slice body)
 {
     json_auto_t *key = edge_json_read(call, body);
-    const char *name = "", *secret = "", *bucket = NULL;
+    const char *name = "", *secret = "";
+    json_t *ignored, *privileged = json_false();
     struct buffer *stored = &call->slot->base.body;
     int is_read_only = 0;
 
     if (!key)
         return VERDICT_FAULT;
-    if (json_unpack(key, "{s:s, s:s, s?s, s?b !}", "name", &name, "secret_access_key", &secret,
-                    "bucket", &bucket, "read_only", &is_read_only) != 0 ||
+    if (json_unpack(key, "{s:s, s:s, s?o, s?o, s?b, s?o !}", "name", &name, "secret_access_key",
+                    &secret, "bucket", &ignored, "buckets", &ignored, "read_only", &is_read_only,
+                    "privileged", &privileged) != 0 ||
+        !(json_is_boolean(privileged) || json_is_null(privileged)) ||
         strlen(name) > TOKEN_NAME_MAX || !name[0] || !edge_is_utf8(slice_text(name)))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "an access key needs a `name` of 1 to 64 bytes and a "
-                               "`secret_access_key`, and may have `bucket` and `read_only`");
+        return edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "an access key needs a `name` of 1 to 64 bytes and a "
+            "`secret_access_key`, and may have `buckets`, `read_only` and `privileged`");
     if (!key_is_word(slice_text(secret), SECRET_SIZE_MIN, ""))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "the secret must be 8 to 128 visible ASCII characters");
-    if (bucket && !edge_ns_check(call->fault, slice_text(bucket)))
+    if (!key_read_buckets(call, key))
         return VERDICT_FAULT;
+    (void)json_object_set(key, "privileged", privileged);
     if (!edge_json_dump(stored, key))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
     call->op->kv.body = slice_of(stored->data, stored->size);
@@ -70,11 +95,14 @@ static json_t *key_json(const struct edge_answer *answer, struct slice id, struc
                         uint64_t created_ms)
 {
     json_auto_t *key = json_loadb((const char *)stored.data, stored.size, 0, NULL);
+    json_t *bucket = json_object_get(key, "bucket"), *buckets = json_object_get(key, "buckets");
 
-    return json_pack("{s:o, s:O?, s:O?, s:b, s:o, s:O*}", "access_key_id", edge_json_text(id),
-                     "name", json_object_get(key, "name"), "bucket", json_object_get(key, "bucket"),
-                     "read_only", json_is_true(json_object_get(key, "read_only")), "created",
-                     edge_json_time(created_ms), "secret_access_key",
+    return json_pack("{s:o, s:O?, s:O?, s:o?, s:b, s:O?, s:o, s:O*}", "access_key_id",
+                     edge_json_text(id), "name", json_object_get(key, "name"), "bucket", bucket,
+                     "buckets", buckets ? json_incref(buckets) : json_pack("[O]", bucket),
+                     "read_only", json_is_true(json_object_get(key, "read_only")), "privileged",
+                     json_object_get(key, "privileged"), "created", edge_json_time(created_ms),
+                     "secret_access_key",
                      answer->slot->shows_secrets ? json_object_get(key, "secret_access_key")
                                                  : NULL);
 }

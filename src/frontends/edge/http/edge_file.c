@@ -67,6 +67,9 @@ void edge_file_fault(struct edge_fault *fault, const struct file_flow *flow)
         [FILE_SMALL_PART] = {PROBLEM_BAD_REQUEST, "only the last part may be below 5 MiB", ""},
         [FILE_NO_VERSION] = {PROBLEM_NOT_FOUND, "there is no such version", ""},
         [FILE_CANCELLED] = {PROBLEM_BAD_REQUEST, "the upload was cancelled", ""},
+        [FILE_PROTECTED] = {PROBLEM_FORBIDDEN,
+                            "this access key cannot erase history that the operator has set up",
+                            "`gossamer s3 key add NAME --privileged` creates one that can"},
     };
 
     if (flow->outcome == FILE_FAILED && flow->error.status == STATUS_FULL) {

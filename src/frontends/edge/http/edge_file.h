@@ -8,6 +8,7 @@
 /* Holds the access keys of S3 under their ids, as JSON with the fields of /v1/s3/keys. */
 #define S3_KEYS_NAMESPACE "_s3"
 #define S3_KEY_SIZE_MAX 128u /* bytes of the id of an access key, and of its secret */
+#define S3_KEY_BUCKETS_MAX 16u
 
 /* edge_file_prepare sets the parameters that every flow has. */
 void edge_file_prepare(const struct edge *edge, struct file_flow *flow, struct slice bucket,

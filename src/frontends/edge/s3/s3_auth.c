@@ -16,7 +16,7 @@ static struct s3_key *auth_cached(const struct s3_request *request)
 
 bool s3_key_covers(const struct s3_key *key, struct slice bucket)
 {
-    return !key->bucket[0] || bucket.size == 0 || s3_is(bucket, key->bucket);
+    return !key->buckets[0] || bucket.size == 0 || edge_words_have(key->buckets, bucket);
 }
 
 /* A form signs only its policy. */
@@ -54,15 +54,25 @@ static bool auth_verify(struct s3_request *request, struct s3_key *key)
 static bool auth_decode(struct slice stored, struct s3_key *key)
 {
     json_auto_t *json = json_loadb((const char *)stored.data, stored.size, 0, NULL);
+    const json_t *buckets = json_object_get(json, "buckets");
+    const json_t *privileged = json_object_get(json, "privileged");
+    struct writer out = writer_over(key->buckets, sizeof key->buckets - 1);
     const char *secret = "", *bucket = "";
     int is_read_only = 0;
     bool is_valid = json_unpack(json, "{s:s, s?s, s?b}", "secret_access_key", &secret, "bucket",
                                 &bucket, "read_only", &is_read_only) == 0;
 
     (void)snprintf(key->secret, sizeof key->secret, "%s", secret);
-    (void)snprintf(key->bucket, sizeof key->bucket, "%s", bucket);
+    write_slice(&out, slice_text(bucket));
+    for (size_t i = 1; i < json_array_size(buckets); i++) {
+        write_u8(&out, ' ');
+        write_slice(&out, edge_json_slice(json_array_get(buckets, i)));
+    }
+    key->buckets[out.size] = 0;
     key->is_read_only = is_read_only;
-    return is_valid;
+    key->is_privileged = json_is_true(privileged);
+    key->may_erase = !json_is_false(privileged);
+    return is_valid && !out.is_full;
 }
 
 static bool auth_unknown(struct s3_request *request)
@@ -98,7 +108,7 @@ static bool auth_app(struct s3_request *request, const struct token *token)
     if (!s3_is(request->signature.key_id, key->id)) {
         *key = (struct s3_key){.is_read_only = !(token->scopes & TOKEN_WRITE)};
         app_s3_key(token, key->id, key->secret);
-        memcpy(key->bucket, app.data, app.size);
+        memcpy(key->buckets, app.data, app.size);
     }
     return auth_verify(request, key);
 }

@@ -156,8 +156,9 @@ static bool bucket_serves_clients(const struct edge *edge, struct slice ns)
 /* Deleting a bucket also deletes its quota, which a key for that bucket must not evade. */
 bool s3_delete_bucket(struct s3_request *request)
 {
-    if (request->access.bucket[0])
-        return s3_fail(request, S3_AccessDenied, "an access key for one bucket cannot delete it");
+    if (request->access.buckets[0])
+        return s3_fail(request, S3_AccessDenied,
+                       "an access key that is limited to buckets cannot delete them");
     if (bucket_serves_clients(request->edge, request->bucket))
         return s3_fail(request, S3_AccessDenied,
                        "this namespace belongs to Redis or Consul clients; only `gossamer "

@@ -41,11 +41,15 @@ static bool delete_written(struct s3_request *request)
 /* Deletes request->version of request->key, or the object, and continues with `then`. */
 static bool delete_start(struct s3_request *request, s3_stage *then)
 {
+    bool removes = request->version.has_id && s3_is_versioned(request);
+
     request->after_open = then;
     request->has_marker = false;
-    if (request->version.has_id && s3_is_versioned(request))
+    if (removes && !request->versioning.is_protected)
         return s3_version_remove(request, false, delete_removed);
-    if (!file_version_is_null(&request->version)) { /* there is no such version */
+    if (removes)
+        (void)s3_succeeded(request, &(struct file_flow){.outcome = FILE_PROTECTED});
+    if (removes || !file_version_is_null(&request->version)) { /* or there is no such version */
         request->single.flow = (struct flow){.op.kind = OP_PAUSE};
         return s3_run(request, &request->single.flow, then);
     }

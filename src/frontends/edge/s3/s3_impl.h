@@ -50,8 +50,10 @@ struct s3_pairs {
 };
 
 struct s3_key {
-    char id[S3_KEY_SIZE_MAX + 1], secret[S3_KEY_SIZE_MAX + 1], bucket[NS_SIZE_MAX + 1];
-    bool is_read_only;
+    char id[S3_KEY_SIZE_MAX + 1], secret[S3_KEY_SIZE_MAX + 1];
+    char buckets[S3_KEY_BUCKETS_MAX * (NS_SIZE_MAX + 1)]; /* separated by spaces; empty: all */
+    bool is_read_only, is_privileged;
+    bool may_erase;   /* it is privileged, or older than that right */
     uint64_t read_ms; /* the wall clock before it was read */
     /* The key for signatures with `scope`, which clients use for a whole day. */
     uint8_t signing[S3_SHA256_SIZE];

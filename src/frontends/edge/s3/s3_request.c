@@ -77,6 +77,7 @@ static enum s3_error request_error_of(enum file_outcome outcome, enum edge_probl
         [FILE_NO_UPLOAD] = S3_NoSuchUpload,
         [FILE_NO_VERSION] = S3_NoSuchVersion,
         [FILE_BAD_PART] = S3_InvalidPart,
+        [FILE_PROTECTED] = S3_AccessDenied,
         [FILE_SMALL_PART] = S3_EntityTooSmall};
     unsigned status = edge_problem_row(problem)->status;
 

@@ -7,6 +7,7 @@ static bool versioning_run(struct s3_request *request, struct slice bucket, s3_s
 {
     s3_prepare(request, &request->versioning.base);
     request->versioning.base.bucket = bucket;
+    request->versioning.may_erase = request->access.may_erase;
     file_versioning_start(&request->versioning);
     return s3_run(request, &request->versioning.base.flow, then);
 }
@@ -138,14 +139,10 @@ bool s3_version_was_read(struct s3_request *request)
 
 void s3_version_assign(struct s3_request *request)
 {
-    struct file_version *version = &request->write.version;
-
-    *version =
-        (struct file_version){.has_id = s3_is_versioned(request) && request->write.part == 0};
-    if (version->has_id && request->versioning.state == VERSIONING_ENABLED)
-        file_id_make(version->id, request->edge->wall_ms, &request->edge->prng);
-    else
-        version->has_removed = version->has_id; /* it replaces the null version */
+    request->write.version =
+        request->write.part > 0
+            ? (struct file_version){0}
+            : file_version_make(&request->versioning, request->edge->wall_ms, &request->edge->prng);
 }
 
 bool s3_version_remove(struct s3_request *request, bool only_tidies, s3_stage *then)
