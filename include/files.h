@@ -31,7 +31,7 @@
 #define FILE_ID_SIZE 16u
 #define FILE_MD5_SIZE 16u
 #define FILE_ETAG_SIZE 40u /* bytes of an entity tag without quotes, with its terminator */
-#define FILE_KEY_SIZE 128u /* bytes of the key of a chunk, a record or a part */
+#define FILE_KEY_SIZE 136u /* bytes of the key of a chunk, a record or a part */
 
 /* The keys of a bucket that hold its settings. */
 #define FILE_CORS_KEY FILE_RESERVED "cors" /* the rules for cross-origin requests */
@@ -40,7 +40,8 @@
 #define FILE_ENCRYPTION_KEY FILE_RESERVED "encryption"
 #define FILE_POLICY_KEY FILE_RESERVED "policy"
 #define FILE_BLOCK_KEY FILE_RESERVED "public-access-block"
-#define FILE_BUCKET_SETTINGS 6u
+#define FILE_RETENTION_KEY FILE_RESERVED "retention" /* the default of Object Lock */
+#define FILE_BUCKET_SETTINGS 7u
 
 /* A field that is 0 has the default that its comment states. */
 struct files_config {
@@ -60,6 +61,7 @@ enum file_attribute {
     FILE_TAGS = 7,          /* in the format of a URL's query */
     FILE_CHECKSUM = 8,      /* one header line, with its CRLF */
     FILE_CHECKSUM_PLAN = 9, /* of a multipart upload: how its checksum is to be computed */
+    FILE_RETENTION = 10,    /* the lock with which a version was written; see file_retention_put */
 };
 
 /* The place of a value or a tombstone among the versions of a bucket with versioning. */
@@ -72,7 +74,7 @@ struct file_version {
 
 struct file_info {
     struct file_version version;
-    uint64_t revision, written_ms; /* of the value that was read */
+    uint64_t revision, written_ms, expires_ms; /* of the value that was read */
     uint64_t size, modified_ms;
     uint8_t md5[FILE_MD5_SIZE]; /* of the content; with `parts`, of the MD5s of the parts */
     uint16_t parts;             /* 0: it was not uploaded in parts */
@@ -145,7 +147,8 @@ bool file_key_is_setting(struct slice key);
 bool file_key_is_marker(struct slice key);
 /* file_key_is_chunk returns whether a key holds a part of the content of a large file. */
 bool file_key_is_chunk(struct slice key);
-/* file_key_is_internal returns whether a key is a setting, a chunk or a marker. */
+/* file_key_is_internal returns whether a key is a setting, a chunk, a marker or a version's lock.
+ */
 bool file_key_is_internal(struct slice key);
 /* file_key_bars_history_limit returns whether a key cannot exist in a namespace with
  * `history_bytes` (docs/internals/files.md#files-of-the-past). */
@@ -153,6 +156,8 @@ bool file_key_bars_history_limit(struct slice key);
 /* file_put_permanently exempts an OP_PUT from the TTL of its namespace. */
 void file_put_permanently(struct op *op);
 
+/* file_record_bucket returns the bucket in the key of a record, or nothing for any other key. */
+struct slice file_record_bucket(struct slice key);
 /* file_record_key returns the key of an upload record or a garbage record for the extents of a
  * file. file_record_value replaces the contents of `out` by its value, and returns them. */
 struct slice file_record_key(uint8_t key[FILE_KEY_SIZE], bool is_garbage, struct slice bucket,
@@ -185,6 +190,8 @@ enum file_outcome {
     FILE_NO_VERSION,   /* there is no such version; for file_update, it is not the current one */
     FILE_CANCELLED,    /* by file_write_cancel, or by a file_join */
     FILE_PROTECTED,    /* the change would erase history that the operator has set up */
+    FILE_LOCKED,       /* the version's retention or legal hold forbids it */
+    FILE_EPHEMERAL,    /* the version cannot be locked, because it expires or is being deleted */
     FILE_OUTCOMES
 };
 
@@ -200,6 +207,7 @@ struct file_flow {
     uint64_t wall_ms;      /* when flow.elapsed was 0 */
     uint64_t versioned_ms; /* when the bucket's versioning began; 0: it has none */
     uint64_t quota;        /* of the bucket, in bytes; 0: none */
+    bool is_locked;        /* the bucket has Object Lock; without this, the node refuses changes */
     /* Outcome. */
     enum file_outcome outcome;
     struct result error; /* it points to nothing */
@@ -395,9 +403,10 @@ struct file_versioning {
     struct file_flow base;
     /* Parameters. */
     enum file_versioning_state wanted; /* VERSIONING_OFF: the state is only read */
-    bool is_exact;  /* it also recognizes VERSIONING_SUSPENDED in a bucket without history */
-    bool may_erase; /* the client may erase history that the operator has set up */
-    /* Outcome, with base.versioned_ms. */
+    bool is_exact;   /* it also recognizes VERSIONING_SUSPENDED in a bucket without history */
+    bool wants_lock; /* with VERSIONING_ENABLED: it also enables Object Lock */
+    bool may_erase;  /* the client may erase history that the operator has set up */
+    /* Outcome, with base.versioned_ms and base.is_locked. */
     enum file_versioning_state state;
     bool has_history;
     bool is_protected; /* the client must not erase any version */
@@ -443,12 +452,56 @@ struct file_version_list {
 void file_version_list_start(struct file_version_list *versions);
 void file_version_list_close(struct file_version_list *versions);
 
+/* --- Object Lock (docs/internals/files.md#object-lock). The numbers are stored. */
+
+enum file_retention_mode { RETENTION_NONE, RETENTION_GOVERNANCE, RETENTION_COMPLIANCE };
+enum file_hold { HOLD_UNSET, HOLD_OFF, HOLD_ON };
+
+struct file_retention {
+    enum file_retention_mode mode;
+    enum file_hold hold;
+    uint64_t until_ms;
+    bool is_relative; /* until_ms counts from the version's modification time */
+};
+
+#define FILE_RETENTION_SIZE 11u
+/* file_retention_take returns no retention and no hold for bytes that file_retention_put has not
+ * written. */
+struct slice file_retention_put(uint8_t bytes[FILE_RETENTION_SIZE],
+                                const struct file_retention *retention);
+struct file_retention file_retention_take(struct slice bytes);
+
+struct file_lock {
+    struct file_flow base;
+    /* Parameters. */
+    struct file_version version; /* without an id: the current one */
+    enum {
+        LOCK_INSPECT,
+        LOCK_SET_RETENTION,
+        LOCK_SET_HOLD,
+        LOCK_CONDEMN /* fails if the version is locked, and otherwise keeps it from being locked */
+    } action;
+    struct file_retention wanted;
+    bool bypasses_governance;
+    /* Outcome. */
+    struct file_read read;       /* it has found the version */
+    struct file_retention found; /* it is not relative */
+    uint64_t revision;           /* of the key that holds a changed lock; 0: there is none */
+    /* Private. */
+    struct file_retention initial;
+};
+
+/* file_lock_start reads or changes the lock of a version. base.wall_ms must be confirmed. */
+void file_lock_start(struct file_lock *lock);
+void file_lock_close(struct file_lock *lock);
+
 struct file_remove {
     struct file_write write; /* the caller sets its `base` and its `id` */
     /* Parameters. */
     uint8_t id[FILE_ID_SIZE];
     struct file_condition condition;
-    bool only_tidies; /* it only erases the entries that later ones have removed */
+    bool only_tidies;      /* it only erases the entries that later ones have removed */
+    struct file_lock lock; /* the caller sets only `bypasses_governance` */
     /* Outcome. */
     bool was_marker;
     /* Private. */
@@ -461,7 +514,7 @@ struct file_remove {
 };
 
 /* file_remove_start deletes a version, and succeeds if there is none. If it was the current one,
- * the next version becomes current. */
+ * the next version becomes current. With Object Lock, base.wall_ms must be confirmed. */
 void file_remove_start(struct file_remove *removal);
 void file_remove_close(struct file_remove *removal);
 

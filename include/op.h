@@ -489,6 +489,7 @@ struct op_space {
     uint64_t history_ms;    /* 0: off */
     uint64_t history_bytes; /* 0: no limit */
     bool has_history, has_history_bytes;
+    bool locks_objects;      /* it enables Object Lock, and must set an unlimited history */
     bool is_history_default; /* history_ms applies only if the history is off */
     /* OP_SPACE_PUT: a patch changes only the fields of `settings` that these name. */
     uint8_t changes; /* SPACE_* bits other than SPACE_QUOTA */
@@ -592,6 +593,7 @@ struct op {
     uint8_t condition; /* CONDITION_* bits */
     uint8_t etag_count;
     bool is_brief;                /* the result needs no context, entity tags or route */
+    bool honors_object_lock;      /* it comes from a flow that knows of the bucket's Object Lock */
     bool awaits_job;              /* if the request starts a job, the result waits for its end */
     uint64_t etags[OP_ETAGS_MAX]; /* of CONDITION_MATCH or CONDITION_NONE_MATCH */
     struct slice ns;              /* empty: the request concerns no single namespace */
@@ -870,7 +872,8 @@ struct result_space {
     uint64_t history_used;              /* bytes of retained versions, approximately */
     uint64_t since_ms;                  /* the earliest time that can be read; 0: none yet */
     uint8_t replicas_next; /* the replication factor to which it is changing; 0: none */
-    bool is_counting;      /* `used` is too low, because no total has arrived yet */
+    bool has_object_lock;
+    bool is_counting; /* `used` is too low, because no total has arrived yet */
 };
 
 struct result_backup {

@@ -317,6 +317,8 @@ void node_ask(struct node *node, const struct op *op, ticket asker)
     kind = &ask_kinds[op->kind];
     if (kind->needs_lists && node->is_place_due)
         ask_refuse(node, op, asker, STATUS_NOT_READY);
+    else if (node_history_forbids(node, op))
+        ask_refuse(node, op, asker, STATUS_OBJECT_LOCK);
     else if (kind->answer)
         kind->answer(node, op, ask_reply(node, op, asker));
     else if (kind->begin)

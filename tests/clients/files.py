@@ -106,10 +106,10 @@ class Cluster:
                 assert replies.readline() == b"+OK\r\n"
                 return replies.readline().rstrip()
 
-    def tool(self, *words, code=0, port=None):
+    def tool(self, *words, code=0, port=None, environment=None):
         address = f"127.0.0.1:{port or self.peers[0].http}"
         done = subprocess.run([BUILD / "gossamer", "--addr", address, *words],
-                              check=False, capture_output=True)
+                              check=False, capture_output=True, env=environment)
         assert done.returncode == code, done
         return done
 

@@ -416,6 +416,8 @@ def files(call: Checker) -> None:
         "Resource": "arn:aws:s3:::public/*"}})
     call("GET /v1/s3/buckets/public/policy")
     call("DELETE /v1/s3/buckets/public/policy")
+    call("PUT /v1/s3/buckets/public/lock")
+    call("GET /v1/namespaces/public")
 
 
 def tokens(call: Checker) -> None:

@@ -24,6 +24,7 @@ files: $(TESTED_PROGRAMS) ## files and S3 through boto3, with three peers
 	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/s3_options.py
 	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/s3_versions.py
 	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/s3_access.py
+	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/s3_retention.py
 
 CHECK_STEPS += $(if $(BRIEF),,rollbacks)
 

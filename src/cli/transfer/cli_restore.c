@@ -21,6 +21,7 @@ struct restore {
     bool has_listeners; /* they have been opened */
     json_t *kept_keys;
     json_t *metadata; /* the lists of the METADATA blocks */
+    json_t *locked;   /* the cluster's buckets with Object Lock; true: rows were left out */
 };
 
 /* --- selecting rows */
@@ -191,10 +192,17 @@ static int restore_drive(struct restore *restore, bool has_op)
     return code == CLI_DONE ? cli_flow_report(flow) : code;
 }
 
-static bool restore_is_consul_in_place(void *context, const struct row *row)
+/* Returns whether a row is for a bucket that accepts no restore, or a key that Consul keeps. */
+static bool restore_leaves_out(void *context, const struct row *row)
 {
     const struct restore *restore = context;
+    const char *ns = (const char *)row->ns.data;
 
+    if (json_object_getn(restore->locked, ns, row->ns.size)) {
+        if (backup_restore_selects(&restore->flow, row))
+            (void)json_object_setn_new(restore->locked, ns, row->ns.size, json_true());
+        return true;
+    }
     return restore->listeners.is_in_place && cli_listeners_take(&restore->listeners, row);
 }
 
@@ -283,6 +291,8 @@ static int restore_rows(struct restore *restore, struct chain_reader *chain)
             started, note);
         cli_bar_show(&bar, chain->totals.rows, status == STATUS_END);
     }
+    if (code == CLI_DONE && restore->flow.name.size == 0)
+        code = cli_settings_lock(restore->cli, settings, ns);
     if (code == CLI_DONE && replaces_settings)
         code = cli_settings_warn_unsaved(restore->cli, settings, ns);
     json_decref(settings);
@@ -350,7 +360,13 @@ static int restore_report(struct restore *restore)
 static int restore_conclude(struct restore *restore)
 {
     int code = restore_report(restore), more = CLI_DONE;
+    const char *bucket;
+    json_t *is_left_out;
 
+    json_object_foreach (restore->locked, bucket, is_left_out)
+        if (json_is_true(is_left_out))
+            code = cli_fail(CLI_PARTIAL, "restore it into another cluster, and copy its objects",
+                            "the bucket %s was left alone, because it has Object Lock", bucket);
     if (!restore->ns[0] && !restore->cli->options[OPTION_DATA_ONLY])
         more = cli_metadata_restore(restore->cli, restore->source.header, restore->metadata);
     return code == CLI_DONE ? more : code;
@@ -361,11 +377,12 @@ int cli_restore(struct cli *cli)
     struct restore restore = {.cli = cli,
                               .flow = {.is_replacing = cli->options[OPTION_REPLACE] != NULL,
                                        .on_kept = restore_name_kept_row,
-                                       .leaves_out = restore_is_consul_in_place},
+                                       .leaves_out = restore_leaves_out},
                               .seeded.sketches.max = ARCHIVE_BLOCK_MAX,
                               .listeners.cli = cli,
                               .namespaces = json_object(),
                               .metadata = json_object(),
+                              .locked = json_object(),
                               .kept_keys = json_array()};
     struct chain_reader chain = {0};
     int code;
@@ -382,6 +399,8 @@ int cli_restore(struct cli *cli)
     if (code == CLI_DONE)
         code = cli_archive_reopen(&restore.source, &chain);
     if (code == CLI_DONE)
+        code = cli_settings_find_locked(cli, restore.locked);
+    if (code == CLI_DONE)
         code = restore_rows(&restore, &chain);
     if (code != CLI_DONE && restore.flow.rows > 0)
         fprintf(stderr, "note: %llu rows were restored; it is safe to run the restore again\n",
@@ -394,6 +413,7 @@ int cli_restore(struct cli *cli)
     buffer_close(&restore.seeded.sketches);
     json_decref(restore.kept_keys);
     json_decref(restore.metadata);
+    json_decref(restore.locked);
     backup_restore_close(&restore.flow);
     json_decref(restore.namespaces);
     chain_close(&chain);

@@ -6,8 +6,9 @@
  *
  *   SETTINGS block: [{"namespace": NAME, "settings": {what it sets}, "history": {...}}, ...]
  *
- * `history` and `"placement": "together"` are optional. They are separate because older programs
- * send all of `settings` to the peer, and older peers refuse unknown settings. */
+ * `history`, `"object_lock": true` and `"placement": "together"` are optional. They are separate
+ * because older programs send all of `settings` to the peer, and older peers refuse unknown
+ * settings. */
 #include "cli_backup.h"
 
 #include <stdlib.h>
@@ -62,9 +63,10 @@ static void settings_keep(json_t *kept, const json_t *space)
 
     (void)json_object_del(own, "placement");
     if (json_object_size(own) > 0 || history)
-        json_array_append_new(kept, json_pack("{s:O, s:O, s:o*, s:s*}", "namespace",
+        json_array_append_new(kept, json_pack("{s:O, s:O, s:o*, s:O*, s:s*}", "namespace",
                                               json_object_get(space, "namespace"), "settings", own,
-                                              "history", history, "placement",
+                                              "history", history, "object_lock",
+                                              json_object_get(space, "object_lock"), "placement",
                                               settings_are_together(space) ? "together" : NULL));
     json_decref(own);
 }
@@ -303,6 +305,38 @@ int cli_settings_set(const struct cli *cli, const json_t *wanted, const char *ns
         if (code == CLI_DONE && settings_are_of(space, ns) &&
             !settings_stay(cli, list, space, is_replacing))
             code = settings_set(cli, space);
+    }
+    return code;
+}
+
+int cli_settings_find_locked(const struct cli *cli, json_t *locked)
+{
+    int code;
+    json_auto_t *list = cli_settings_list(cli, &code);
+    json_t *space;
+    size_t at;
+
+    json_array_foreach (list, at, space)
+        if (cli_is_true(space, "object_lock"))
+            (void)json_object_set_new(locked, CLI_TEXT(space, "namespace"), json_false());
+    return code;
+}
+
+int cli_settings_lock(const struct cli *cli, const json_t *saved, const char *ns)
+{
+    int code = CLI_DONE;
+    json_t *space;
+    size_t at;
+
+    json_array_foreach (saved, at, space) {
+        cli_reply_auto reply = {0};
+        char path[CLI_URL_MAX];
+
+        if (code != CLI_DONE || !settings_are_of(space, ns) || !cli_is_true(space, "object_lock"))
+            continue;
+        cli_url(path, "/v1/s3/buckets/", slice_text(CLI_TEXT(space, "namespace")));
+        cli_url_append(path, "/lock");
+        code = cli_ask_patiently(cli, &(struct cli_request){.method = "PUT", .path = path}, &reply);
     }
     return code;
 }

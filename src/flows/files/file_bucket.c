@@ -38,9 +38,9 @@ void file_bucket_create(struct file_flow *flow)
 
 /* --- deleting. Only the collector deletes chunks, because an upload may commit meanwhile. */
 
-static const char *const SETTINGS[FILE_BUCKET_SETTINGS] = {FILE_CORS_KEY,    FILE_VERSIONING_KEY,
-                                                           FILE_TAGGING_KEY, FILE_ENCRYPTION_KEY,
-                                                           FILE_POLICY_KEY,  FILE_BLOCK_KEY};
+static const char *const SETTINGS[FILE_BUCKET_SETTINGS] = {
+    FILE_CORS_KEY,   FILE_VERSIONING_KEY, FILE_TAGGING_KEY,  FILE_ENCRYPTION_KEY,
+    FILE_POLICY_KEY, FILE_BLOCK_KEY,      FILE_RETENTION_KEY};
 
 bool file_key_is_setting(struct slice key)
 {
@@ -136,13 +136,32 @@ static bool bucket_deleted(struct flow *flow, const struct result *result)
            file_fail(base, result);
 }
 
+/* Deletes the lock keys that have outlived their versions, one at a time, and then the namespace.
+ */
+static bool bucket_sweep(struct flow *flow, const struct result *result)
+{
+    struct file_flow *base = (struct file_flow *)flow;
+    struct slice bucket = ((struct file_bucket_delete *)flow)->collect.only_bucket;
+
+    if (result && result->status != STATUS_OK && result->status != STATUS_MISSING)
+        return file_fail(base, result);
+    if (!result || flow->op.kind == OP_DELETE) {
+        file_op(base, bucket_sweep, OP_LIST, bucket, SLICE_NONE);
+        flow->op.list = (struct op_list){.prefix = slice_text(LOCK_PREFIX), .limit = 1};
+        return true;
+    }
+    if (result->list.item_count > 0)
+        return file_op(base, bucket_sweep, OP_DELETE, bucket,
+                       file_keep(&base->request, result->list.items[0].key));
+    file_op(base, bucket_deleted, OP_SPACE_DELETE, bucket, SLICE_NONE);
+    flow->op.space = (struct op_space){.has_history = true}; /* the caller has checked it */
+    return true;
+}
+
 void file_bucket_delete(struct file_bucket_delete *deletion)
 {
-    struct file_flow *base = &deletion->collect.base;
-
-    file_flow_begin(base);
-    file_op(base, bucket_deleted, OP_SPACE_DELETE, deletion->collect.only_bucket, SLICE_NONE);
-    base->flow.op.space = (struct op_space){.has_history = true}; /* the caller has checked it */
+    file_flow_begin(&deletion->collect.base);
+    (void)bucket_sweep(&deletion->collect.base.flow, NULL);
 }
 
 static bool bucket_setting_restored(struct flow *flow, const struct result *result)

@@ -280,6 +280,8 @@ static bool collect_bucket_read(struct flow *flow, const struct result *result)
     /* Deleting a bucket discards its history, and must not need all replicas. */
     collect->has_history = result->status == STATUS_OK && result->spaces.items[0].history_ms > 0 &&
                            collect->only_bucket.size == 0;
+    if (collect->only_bucket.size == 0) /* otherwise the caller must know of the lock */
+        collect->base.is_locked = collect->has_history && result->spaces.items[0].has_object_lock;
     return kind == RECORD_CLOSED ? collect_part(collect) : collect_claim(collect, collect_claimed);
 }
 

@@ -168,7 +168,7 @@ static bool commit_txn(struct file_write *write, const struct change *target, st
                 &closed,
                 &(struct manifest){.path = base->path, .extents = buffer_slice(&write->extents)})};
     if (write->pinned != 0)
-        changes[count++] = (struct change){.key = fence_key(keys[2], base),
+        changes[count++] = (struct change){.key = fence_key(keys[2], base, NULL),
                                            .condition = write->fenced ? IF_REVISION : IF_ABSENT,
                                            .revision = write->fenced,
                                            .action = DO_NOTHING};

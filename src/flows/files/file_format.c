@@ -8,6 +8,7 @@
  * Other APIs show a manifest with a media type of its own, so that it is not taken for content. */
 #include <stdio.h>
 
+#include "digest.h"
 #include "field.h"
 #include "files_impl.h"
 
@@ -197,6 +198,18 @@ void file_meta_drop_version(struct slice meta, uint64_t modified_ms, struct writ
     }
 }
 
+struct slice file_attribute(struct slice attributes, enum file_attribute wanted)
+{
+    for (struct reader in = reader_over(attributes); reader_left(&in) > 0 && !in.is_bad;) {
+        uint8_t tag = read_u8(&in);
+        struct slice text = read_slice(&in, read_u16(&in));
+
+        if (tag == wanted)
+            return text;
+    }
+    return SLICE_NONE;
+}
+
 static bool attribute_is_copied(uint8_t tag, struct slice text)
 {
     const uint8_t *colon = tag == META_USER ? memchr(text.data, ':', text.size) : NULL;
@@ -240,6 +253,7 @@ struct slice file_info_decode(const struct result_value *value, struct file_info
 
     info->revision = value->revision;
     info->written_ms = value->modified_ms;
+    info->expires_ms = value->expires_ms;
     for (; reader_left(&in) > 0; before = in.at) {
         uint8_t tag = read_u8(&in);
         struct slice text = read_slice(&in, read_u16(&in));
@@ -252,6 +266,7 @@ struct slice file_info_decode(const struct result_value *value, struct file_info
     }
     *info = (struct file_info){.revision = value->revision,
                                .written_ms = value->modified_ms,
+                               .expires_ms = value->expires_ms,
                                .size = value->size,
                                .modified_ms = value->modified_ms,
                                .is_plain = true};
@@ -427,7 +442,8 @@ bool file_key_is_chunk(struct slice key)
 
 bool file_key_is_internal(struct slice key)
 {
-    return file_key_is_setting(key) || file_key_is_marker(key) || file_key_is_chunk(key);
+    return file_key_is_setting(key) || file_key_is_marker(key) || file_key_is_chunk(key) ||
+           slice_has_prefix(key, slice_text(LOCK_PREFIX));
 }
 
 bool file_key_bars_history_limit(struct slice key)
@@ -478,6 +494,50 @@ bool record_key_decode(struct slice key, struct slice *bucket, enum record_kind 
     *bucket = slice_of(key.data + start, key.size - start - tail);
     *kind = (enum record_kind)digits[-1];
     return key_read_id(digits, id);
+}
+
+struct slice file_record_bucket(struct slice key)
+{
+    uint8_t id[FILE_ID_SIZE];
+    enum record_kind kind;
+    struct slice bucket;
+
+    return slice_has_prefix(key, slice_text(RECORD_PREFIX)) &&
+                   record_key_decode(key, &bucket, &kind, id)
+               ? bucket
+               : SLICE_NONE;
+}
+
+static struct slice key_put_version(struct writer *out, struct slice path, const uint8_t *id)
+{
+    uint8_t hash[FILE_MD5_SIZE];
+    MD5_CTX md5;
+
+    (void)MD5_Init(&md5);
+    (void)MD5_Update(&md5, path.data, path.size);
+    (void)MD5_Final(hash, &md5);
+    key_put_hex(out, hash, sizeof hash);
+    if (id)
+        key_put_hex(out, id, FILE_ID_SIZE);
+    return writer_done(out);
+}
+
+struct slice fence_key(uint8_t *buffer, const struct file_flow *flow, const uint8_t *id)
+{
+    struct writer out = writer_over(buffer, FILE_KEY_SIZE);
+
+    write_slice(&out, slice_text("f/"));
+    write_slice(&out, flow->bucket);
+    write_u8(&out, '/');
+    return key_put_version(&out, flow->path, id);
+}
+
+struct slice lock_key(uint8_t *buffer, const struct file_flow *flow, const uint8_t id[FILE_ID_SIZE])
+{
+    struct writer out = writer_over(buffer, FILE_KEY_SIZE);
+
+    write_slice(&out, slice_text(LOCK_PREFIX));
+    return key_put_version(&out, flow->path, id);
 }
 
 struct slice part_key(uint8_t *buffer, const uint8_t upload[FILE_ID_SIZE], uint16_t number)

@@ -39,6 +39,28 @@ struct slice file_keep(struct buffer *buffer, struct slice bytes)
     return buffer_slice(buffer);
 }
 
+/* --- nested flows */
+
+void file_inherit(struct file_flow *inner, const struct file_flow *outer)
+{
+    inner->config = outer->config;
+    inner->bucket = outer->bucket;
+    inner->path = outer->path;
+    inner->wall_ms = outer->wall_ms;
+    inner->versioned_ms = outer->versioned_ms;
+    inner->is_locked = outer->is_locked;
+    inner->flow.elapsed = outer->flow.elapsed;
+}
+
+bool file_delegate(struct file_flow *outer, struct file_flow *inner, const struct result *result,
+                   flow_step *step)
+{
+    if (result && !flow_resume(&inner->flow, result, outer->flow.elapsed))
+        return false;
+    outer->flow.step = step;
+    return flow_continue(&outer->flow, &inner->flow.op);
+}
+
 /* --- single ops */
 
 bool file_op(struct file_flow *flow, flow_step *step, enum op_kind kind, struct slice ns,
@@ -48,6 +70,7 @@ bool file_op(struct file_flow *flow, flow_step *step, enum op_kind kind, struct 
                     .consistency = CONSISTENCY_QUORUM,
                     .timeout_ms = OP_TIMEOUT_MS,
                     .sloppy = SLOPPY_NO,
+                    .honors_object_lock = flow->is_locked,
                     .ns = ns,
                     .key = key};
 

@@ -174,3 +174,17 @@ void file_read_start(struct file_read *read)
     read->manifest.max = SIZE_MAX;
     file_get(&read->base, read_found, &read->past);
 }
+
+static void read_nothing(struct file_read *read)
+{
+    read->end = 0;
+}
+
+void file_read_metadata(struct file_read *read, const struct file_flow *outer,
+                        const struct file_version *version)
+{
+    file_read_close(read);
+    *read = (struct file_read){.version = *version, .select = read_nothing};
+    file_inherit(&read->base, outer);
+    file_read_start(read);
+}

@@ -7,9 +7,7 @@
  * Another client may be making this version current while it is erased. That client's transaction
  * requires an unchanged fence, so it either fails or is seen by the second pass. */
 
-#include "field.h"
 #include "files_impl.h"
-#include "digest.h"
 
 #define PASSES_MAX 100u /* each further pass means that another client has succeeded */
 
@@ -20,23 +18,18 @@ void file_remove_close(struct file_remove *removal)
 {
     buffer_close(&removal->entries);
     buffer_close(&removal->doomed);
+    file_lock_close(&removal->lock);
     file_write_close(&removal->write);
 }
 
-struct slice fence_key(uint8_t *buffer, const struct file_flow *flow)
+/* The lock key is only garbage now, so a failure to purge it is not reported. */
+static bool remove_finish(struct file_remove *removal)
 {
-    struct writer out = writer_over(buffer, FILE_KEY_SIZE);
-    uint8_t hash[FILE_MD5_SIZE];
-    MD5_CTX md5;
+    struct file_flow *base = &removal->write.base;
 
-    (void)MD5_Init(&md5);
-    (void)MD5_Update(&md5, flow->path.data, flow->path.size);
-    (void)MD5_Final(hash, &md5);
-    write_slice(&out, slice_text("f/"));
-    write_slice(&out, flow->bucket);
-    write_u8(&out, '/');
-    field_put_hex(hash, sizeof hash, (char *)write_room(&out, 2 * sizeof hash));
-    return writer_done(&out);
+    base->outcome = FILE_OK;
+    return removal->lock.revision != 0 &&
+           file_op(base, NULL, OP_PURGE, base->bucket, lock_key(base->key, base, removal->id));
 }
 
 /* --- erasing. `doomed` has the ids of the entries, the oldest first. */
@@ -107,8 +100,8 @@ static bool remove_erase(struct file_remove *removal)
     if (removal->left > 0)
         return remove_recorded(&base->flow, NULL);
     if (removal->only_tidies || removal->is_fenced)
-        return file_finish(base, FILE_OK);
-    file_op(base, remove_fenced, OP_PUT, files_ns(), fence_key(base->key, base));
+        return remove_finish(removal);
+    file_op(base, remove_fenced, OP_PUT, files_ns(), fence_key(base->key, base, NULL));
     base->flow.op.kv.ttl_ms = FENCE_MS;
     return true;
 }
@@ -198,7 +191,7 @@ static bool remove_listed(struct flow *flow, const struct result *result)
     if (file_history_take(base, result, &removal->entries))
         return true;
     if (removal->entries.size == 0)
-        return file_finish(base, FILE_OK);
+        return remove_finish(removal);
     index = file_history_find(&removal->entries, removal->id);
     if (removal->only_tidies || index == file_entry_count(&removal->entries))
         return remove_doom(removal, false);
@@ -231,13 +224,40 @@ static bool remove_pass(struct file_remove *removal)
         return file_fail_with(base, STATUS_OVERLOAD);
     if (removal->only_tidies)
         return file_history_read(base, remove_listed, &removal->entries);
-    return file_op(base, remove_fence_read, OP_GET, files_ns(), fence_key(base->key, base));
+    return file_op(base, remove_fence_read, OP_GET, files_ns(), fence_key(base->key, base, NULL));
+}
+
+/* A delete marker has no lock. If there is no such version, none that appears may be deleted. */
+static bool remove_condemned(struct flow *flow, const struct result *result)
+{
+    struct file_remove *removal = (struct file_remove *)flow;
+    struct file_flow *base = &removal->write.base, *lock = &removal->lock.base;
+
+    if (file_delegate(base, lock, result, remove_condemned))
+        return true;
+    base->error = lock->error;
+    removal->only_tidies = lock->outcome == FILE_NO_VERSION;
+    return lock->outcome == FILE_OK || removal->only_tidies || removal->lock.read.is_marker
+               ? remove_pass(removal)
+               : file_finish(base, lock->outcome);
 }
 
 void file_remove_start(struct file_remove *removal)
 {
+    struct file_lock *lock = &removal->lock;
+
     removal->doomed.max = SIZE_MAX;
     removal->passes = 0;
     removal->is_fenced = removal->was_marker = false;
-    remove_pass(removal);
+    lock->revision = 0;
+    if (!removal->write.base.is_locked || removal->only_tidies) {
+        remove_pass(removal);
+        return;
+    }
+    file_inherit(&lock->base, &removal->write.base);
+    lock->action = LOCK_CONDEMN;
+    lock->version.has_id = true;
+    memcpy(lock->version.id, removal->id, FILE_ID_SIZE);
+    file_lock_start(lock);
+    (void)remove_condemned(&removal->write.base.flow, NULL);
 }

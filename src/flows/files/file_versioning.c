@@ -64,9 +64,26 @@ void file_versioning_pin(uint8_t *value, size_t size, uint64_t since_ms)
 
 /* --- changing */
 
+static void versioning_keep_forever(struct file_flow *base, flow_step *step)
+{
+    file_op(base, step, OP_SPACE_PUT, base->bucket, SLICE_NONE);
+    base->flow.op.space =
+        (struct op_space){.is_patch = true, .has_history = true, .history_ms = HISTORY_FOREVER_MS};
+    base->flow.op.condition = CONDITION_EXISTS; /* the bucket may be deleted meanwhile */
+}
+
 static bool versioning_stored(struct flow *flow, const struct result *result)
 {
-    return result->status != STATUS_OK && file_fail((struct file_flow *)flow, result);
+    struct file_versioning *versioning = (struct file_versioning *)flow;
+    struct file_flow *base = &versioning->base;
+
+    if (result->status != STATUS_OK)
+        return file_fail(base, result);
+    if (!versioning->wants_lock || flow->op.kind == OP_SPACE_PUT)
+        return false;
+    versioning_keep_forever(base, versioning_stored);
+    flow->op.space.locks_objects = true;
+    return true;
 }
 
 static bool versioning_store(struct flow *flow, const struct result *result)
@@ -102,6 +119,7 @@ static bool versioning_settings_read(struct flow *flow, const struct result *res
     if (result->status != STATUS_OK)
         return file_fail(base, result);
     versioning->has_history = space->history_ms > 0;
+    base->is_locked = space->has_object_lock;
     versioning->is_forever = space->history_ms == HISTORY_FOREVER_MS;
     versioning->is_operators = true; /* until the key shows otherwise */
     versioning->is_protected = versioning->has_history && !versioning->may_erase;
@@ -110,12 +128,8 @@ static bool versioning_settings_read(struct flow *flow, const struct result *res
                versioning_read_key(versioning, versioning_found);
     if (versioning->wanted == VERSIONING_SUSPENDED || space->since_ms > 0)
         return versioning_read_key(versioning, versioning_store);
-    file_op(base, versioning_store, OP_SPACE_PUT, base->bucket, SLICE_NONE);
-    flow->op.space = (struct op_space){.is_patch = true,
-                                       .has_history = true,
-                                       .is_history_default = true,
-                                       .history_ms = HISTORY_FOREVER_MS};
-    flow->op.condition = CONDITION_EXISTS; /* the bucket may be deleted meanwhile */
+    versioning_keep_forever(base, versioning_store);
+    flow->op.space.is_history_default = true;
     return true;
 }
 

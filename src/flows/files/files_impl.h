@@ -8,6 +8,9 @@
 #include "txn.h"
 
 #define RECORD_PREFIX "r/" /* then the bucket, "/", the kind and the id in hex */
+#define LOCK_PREFIX                                                                                \
+    FILE_RESERVED "lock/"  /* then the hash of the path and the version id, in hex                 \
+                            */
 #define RETRIES_MAX 4u     /* attempts of an op that may be repeated */
 #define FENCE_MS 86400000u /* the TTL of a fence */
 
@@ -65,6 +68,14 @@ struct slice chunk_key(uint8_t *buffer, const uint8_t id[FILE_ID_SIZE], uint64_t
 struct slice record_key(uint8_t *buffer, struct slice bucket, enum record_kind kind,
                         const uint8_t id[FILE_ID_SIZE]);
 struct slice part_key(uint8_t *buffer, const uint8_t upload[FILE_ID_SIZE], uint16_t number);
+/* fence_key returns the key of FILES_NAMESPACE that changes when a version of the file is erased.
+ * With an id, it returns the key which shows that this version is being deleted. lock_key returns
+ * the key of the bucket that holds the version's changed lock. */
+struct slice fence_key(uint8_t *buffer, const struct file_flow *flow, const uint8_t *id);
+struct slice lock_key(uint8_t *buffer, const struct file_flow *flow,
+                      const uint8_t id[FILE_ID_SIZE]);
+/* file_attribute returns the first attribute with a tag, or nothing. */
+struct slice file_attribute(struct slice attributes, enum file_attribute wanted);
 /* record_key_decode and part_key_decode are their inverses; a malformed part has the number 0. */
 bool record_key_decode(struct slice key, struct slice *bucket, enum record_kind *kind,
                        uint8_t id[FILE_ID_SIZE]);
@@ -92,6 +103,15 @@ bool file_fail_with(struct file_flow *flow, enum status status);
 bool file_retries(struct file_flow *flow, const struct result *result);
 /* file_is_absent returns whether a read has succeeded and found no value. */
 bool file_is_absent(const struct result *result);
+/* file_inherit gives a nested flow the parameters of `outer`. file_delegate passes it a result, or
+ * NULL after its start. If it has another op, that becomes the op of `outer`, for `step`. */
+void file_inherit(struct file_flow *inner, const struct file_flow *outer);
+bool file_delegate(struct file_flow *outer, struct file_flow *inner, const struct result *result,
+                   flow_step *step);
+static inline uint64_t file_now_ms(const struct file_flow *flow)
+{
+    return flow->wall_ms + flow->flow.elapsed / 1000;
+}
 /* file_keep replaces the contents of a buffer. */
 struct slice file_keep(struct buffer *buffer, struct slice bytes);
 
@@ -162,10 +182,10 @@ static inline size_t file_entry_count(const struct buffer *entries)
     return entries->size / sizeof(struct file_entry);
 }
 
-/* --- file_remove.c */
-/* fence_key returns the key of FILES_NAMESPACE that changes when a version of the file is erased.
- */
-struct slice fence_key(uint8_t *buffer, const struct file_flow *flow);
+/* --- file_read.c */
+/* file_read_metadata starts a nested read of the file of `outer`, without its content. */
+void file_read_metadata(struct file_read *read, const struct file_flow *outer,
+                        const struct file_version *version);
 
 /* --- file_upload.c */
 /* file_upload_collect reads the upload and its parts, and then commits. */

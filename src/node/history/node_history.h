@@ -15,6 +15,9 @@
  * cluster has cells. */
 enum status node_policy_set(struct node *node, struct slice name, uint64_t keep_ms,
                             uint64_t bytes_max);
+/* Enables or disables Object Lock in an existing policy. Call node_policy_set next, which publishes
+ * that together with the new settings. */
+void node_policy_lock(struct node *node, struct slice name, bool is_locked);
 /* Discards the history of a namespace, and starts it again if it is on. */
 void node_policy_restart(struct node *node, struct slice name);
 /* Keeps the horizon where it is, for a rollback that is running. Call it every second. */

@@ -1,7 +1,7 @@
 /* node_policies.c: changes, replicates and stores the history policies (runtime/node_history.h).
  *
  *   policy   length u8 | name | stamp | keep_ms | bytes_max | stopped | confirmed | horizon
- *            | lost | held | released | n x (time | bytes) | [read]                 (u64 each)
+ *            | lost | held | released | n x (time | bytes) | [read] (u64 each) | [lock_epoch u32]
  *
  * Policies merge in any order. A peer sends each policy over every new link, and passes it on when
  * it is turned on. So a peer that receives a write from a peer that retains versions does so
@@ -17,7 +17,7 @@
 #include "field.h"
 #include "gc/node_gc.h"
 
-#define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 80u + 16u * HISTORY_MARKS_MAX)
+#define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 84u + 16u * HISTORY_MARKS_MAX)
 #define MARK_ONE_ROW (1ull << 63) /* in the encoded bytes of a mark */
 #define ASK_US INSTANT_MS(20)
 #define STRAGGLER_US INSTANT_S(1) /* for reachable peers that no quorum needs */
@@ -57,8 +57,10 @@ static struct slice policy_encode(struct node *node, const struct history_policy
         write_u64(&out, policy->marks[i].time);
         write_u64(&out, policy->marks[i].bytes | (policy->marks[i].is_one_row ? MARK_ONE_ROW : 0));
     }
-    if (policy->read != 0)
+    if (policy->read != 0 || policy->lock_epoch != 0)
         write_u64(&out, policy->read); /* older peers ignore what is shorter than a mark */
+    if (policy->lock_epoch != 0)
+        write_u32(&out, policy->lock_epoch);
     return writer_done(&out);
 }
 
@@ -87,8 +89,10 @@ static bool policy_decode(struct slice bytes, struct history_policy *policy)
         policy->marks[policy->mark_count++] =
             (struct history_mark){time, size & ~MARK_ONE_ROW, size >= MARK_ONE_ROW};
     }
-    if (reader_left(&in) == 8)
+    if (reader_left(&in) >= 8)
         policy->read = read_u64(&in);
+    if (reader_left(&in) == 4)
+        policy->lock_epoch = read_u32(&in);
     return !in.is_bad && policy->stamp <= CRDT_STAMP_MAX && policy->read <= CRDT_STAMP_MAX / 2;
 }
 
@@ -164,6 +168,23 @@ static bool policy_is_newer(const struct history_policy *a, const struct history
     return a->stamp != b->stamp       ? a->stamp > b->stamp
            : a->keep_ms != b->keep_ms ? a->keep_ms > b->keep_ms
                                       : a->bytes_max > b->bytes_max;
+}
+
+static void policy_set_epoch(struct node *node, struct history_policy *policy, uint32_t epoch)
+{
+    node->history.locked_count += epoch % 2 - policy->lock_epoch % 2;
+    policy->lock_epoch = epoch;
+    policy->ack_count = 0;
+}
+
+/* Discards what this peer has changed without knowing of a later epoch, which `other` has. */
+static void policy_yield(struct node *node, struct history_policy *policy,
+                         const struct history_policy *other)
+{
+    policy_set_epoch(node, policy, other->lock_epoch);
+    policy->stamp = 0;
+    if (policy->stopped > other->stopped)
+        policy->stopped = policy->confirmed = policy->horizon = policy->mark_count = 0;
 }
 
 /* Merges `other` into a policy. Returns whether that has changed. */
@@ -251,7 +272,7 @@ static void policy_merge(struct node *node, uint64_t peer, const struct message 
 {
     const struct message_history *message = &received->history;
     struct history_policy theirs, *policy;
-    bool was_on, is_new_loss;
+    bool was_on, is_new_loss, is_new_epoch;
 
     if (!policy_decode(message->policy, &theirs) ||
         (peer ? policy_is_forgotten(node, &theirs) : !node->spaces))
@@ -259,12 +280,18 @@ static void policy_merge(struct node *node, uint64_t peer, const struct message 
     policy = node_policy(node, policy_name(&theirs));
     if (!policy && !(policy = policy_add(node, policy_name(&theirs))))
         return;
+    if (theirs.lock_epoch < policy->lock_epoch) {
+        node_replicated_send(node, SUBSYSTEM_POLICIES, peer, policy);
+        return;
+    }
+    if ((is_new_epoch = theirs.lock_epoch > policy->lock_epoch))
+        policy_yield(node, policy, &theirs);
     was_on = policy->keep_ms > 0;
     is_new_loss = theirs.lost > policy->lost &&
                   slice_equal(policy_name(policy), slice_text(HISTORY_LOSS_RECORD));
     if (policy_join(node, policy, &theirs))
         (void)node_replicated_changed(node, SUBSYSTEM_POLICIES, policy, 0);
-    if (peer != 0 && (was_on != (policy->keep_ms > 0) || is_new_loss))
+    if (peer != 0 && (was_on != (policy->keep_ms > 0) || is_new_loss || is_new_epoch))
         policy_send_all(node, policy, HISTORY_TELL);
     if (message->step == HISTORY_ASK && node_replicated_is_saved(node, SUBSYSTEM_POLICIES)) {
         struct message stored = policy_message(node, policy, HISTORY_STORED);
@@ -312,6 +339,14 @@ enum status node_policy_set(struct node *node, struct slice name, uint64_t keep_
         policy_stop(&change, policy);
     policy_publish(node, policy, &change);
     return STATUS_OK;
+}
+
+void node_policy_lock(struct node *node, struct slice name, bool is_locked)
+{
+    struct history_policy *policy = node_policy(node, name);
+
+    if (policy && node_history_is_locked(node, name) != is_locked)
+        policy_set_epoch(node, policy, policy->lock_epoch + 1);
 }
 
 void node_policy_restart(struct node *node, struct slice name)
@@ -597,7 +632,7 @@ static void node_policies_close(struct node *node)
 {
     while (node->history.count > 0)
         free(node->history.policies[--node->history.count]);
-    node->history.on_count = 0;
+    node->history.on_count = node->history.locked_count = 0;
     free(node->history.newest);
     node->history.newest = NULL;
 }

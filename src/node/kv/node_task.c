@@ -43,7 +43,10 @@ bool node_request_prepare(struct node *node, struct node_task *task)
     }
     if (task->kind == TASK_CLIENT && !task->coord.is_written && node_clock_holds(node, task))
         return false; /* the entry peer decides what has expired, whichever peer coordinates */
-    status = node_order_begin(node, task);
+    /* A peer that has just started may have received the policies while it waited. */
+    status = task->kind == TASK_CLIENT && !task->done && node_history_forbids(node, &task->op)
+                 ? STATUS_OBJECT_LOCK
+                 : node_order_begin(node, task);
     if (status != STATUS_OK) {
         node_task_fail(node, task, status);
         return false;

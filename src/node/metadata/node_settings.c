@@ -20,6 +20,22 @@ static bool space_resets_placement(const struct node *node, const struct op *op)
            (reset & SPACE_CONFLICT && place_spaces_is_strong(node->spaces, op->ns));
 }
 
+/* Returns why a request cannot enable Object Lock, or why the lock forbids its settings. */
+static enum status space_check_object_lock(const struct node *node, const struct op *op)
+{
+    const struct op_space *space = &op->space;
+
+    if (space->locks_objects && !node_is_upgraded(node))
+        return STATUS_FOREIGN; /* an older peer would not enforce it */
+    if (space->locks_objects && !node_history_is_set(node, op->ns))
+        return STATUS_NO_HISTORY;
+    return node_history_is_locked(node, op->ns) &&
+                   ((space->has_history && space->history_ms != HISTORY_FOREVER_MS) ||
+                    space->history_bytes > 0 || space->settings.ttl_ms > 0)
+               ? STATUS_OBJECT_LOCK
+               : STATUS_OK;
+}
+
 /* Tells why settings cannot be, however empty the namespace is. PRECONDITION: it has some, and they
  * were for one that has none. UNSUPPORTED: everything is to be strong. BAD: eviction would free
  * no space, because the namespace keeps history. TYPE: see space_resets_placement. UNREACHABLE: see
@@ -43,7 +59,7 @@ enum status node_space_check(struct node *node, const struct op *op)
         return STATUS_UNSUPPORTED;
     if (op->space.settings.eviction != EVICTION_NONE && space_will_keep_history(node, op))
         return STATUS_BAD;
-    return STATUS_OK;
+    return space_check_object_lock(node, op);
 }
 
 /* Makes _default set `replicas`, so that listings and backups show a changed default. */
@@ -101,6 +117,8 @@ static enum status space_store_history(struct node *node, const struct op *op)
 
     if (keep_ms == 0 ? op->space.history_bytes > 0 : op->ns.data[0] == '_')
         return STATUS_NO_HISTORY;
+    if (op->space.locks_objects && node_cell_depth(node) == 0)
+        node_policy_lock(node, op->ns, true);
     return op->space.is_dry_run ? STATUS_OK : node_policy_set(node, op->ns, keep_ms, bytes);
 }
 

@@ -160,6 +160,7 @@ static void space_write(struct node *node, struct node_task *task, bool is_empty
         status = STATUS_UNREACHABLE;
     } else if (op->kind == OP_SPACE_DELETE) {
         if (is_empty) {
+            node_policy_lock(node, op->ns, false);
             (void)node_policy_set(node, op->ns, 0, 0);
             node_space_end_snapshots(node, op->ns);
         }

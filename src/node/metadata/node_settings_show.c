@@ -34,6 +34,7 @@ static void space_show(struct node *node, const struct space_record *record,
     if (!policy || policy->keep_ms == 0)
         return;
     shown->history_ms = policy->keep_ms;
+    shown->has_object_lock = node_history_is_locked(node, shown->name);
     shown->history_bytes = policy->bytes_max;
     shown->history_used =
         node_policy_bytes(policy) + policy->unmarked * swim_alive_count(node->swim);

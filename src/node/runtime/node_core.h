@@ -443,6 +443,10 @@ uint64_t node_policy_since(const struct history_policy *policy);
 bool node_history_is_on(const struct node *node, struct slice ns);
 /* Returns whether a namespace has the setting `history`. */
 bool node_history_is_set(const struct node *node, struct slice ns);
+/* Returns whether a namespace has Object Lock (docs/internals/files.md#object-lock). */
+bool node_history_is_locked(const struct node *node, struct slice ns);
+/* Returns whether a client's request could change such a namespace without regard to its locks. */
+bool node_history_forbids(const struct node *node, const struct op *op);
 /* Returns the setting `history_bytes` of a namespace, or 0 if it has none. */
 uint64_t node_history_limit(const struct node *node, struct slice ns);
 /* Returns whether a value that expired at `gone_ms` has been counted towards that limit. */

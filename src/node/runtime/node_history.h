@@ -59,6 +59,9 @@ struct history_policy {
     uint32_t mark_count;
     uint64_t held;     /* when a rollback last held the horizon */
     uint64_t released; /* the latest `held` that a lower setting has ended */
+    /* Odd while the bucket has Object Lock. A copy with a lower number is ignored, so a peer that
+     * has missed the lock cannot shorten the history. */
+    uint32_t lock_epoch;
     /* The rest is not sent to other peers. */
     uint64_t unmarked;               /* this peer's bytes since its last mark */
     uint64_t unmarked_until;         /* when the latest of them were replaced */
@@ -70,7 +73,7 @@ struct history_policy {
 
 struct node_history {
     struct history_policy *policies[HISTORY_POLICIES_MAX]; /* owned */
-    uint32_t count, on_count;
+    uint32_t count, on_count, locked_count;
     uint64_t lost[PREFIX_CLASSES]; /* when this peer saw a loss of keys, by replica class */
     instant lost_at;               /* of the latest of these, by the monotonic clock */
     unsigned unrecorded;           /* bits: classes whose loss is not in HISTORY_LOSS_RECORD */

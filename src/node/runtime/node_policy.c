@@ -1,6 +1,8 @@
 /* node_policy.c: what the history policies and the floor mean for reads, writes and garbage
  * collection (node_history.h). history/node_policies.c changes the policies. */
 #include "node_core_impl.h"
+#include "files.h"
+#include "rows.h"
 #include "txn.h"
 
 bool node_policy_is_backup(const struct history_policy *policy)
@@ -98,6 +100,51 @@ uint64_t node_op_time_ms(const struct node *node, const struct op *op)
     if (op->kind == OP_GET && op->kv.past == PAST_VERSION)
         return 0; /* a version that is requested by its id is shown even if it has expired since */
     return op->at ? crdt_stamp_ms(op->at) : node_wall_ms(node);
+}
+
+/* --- Object Lock */
+
+bool node_history_is_locked(const struct node *node, struct slice ns)
+{
+    const struct history_policy *policy =
+        node->history.locked_count > 0 ? node_policy(node, ns) : NULL;
+
+    return policy && policy->lock_epoch % 2 == 1;
+}
+
+/* A forged record or part would make the collector purge the chunks of a locked version. */
+static bool policy_forbids_rows(const struct node *node, struct slice rows)
+{
+    struct row row;
+
+    for (struct reader in = reader_over(rows); row_read(&in, &row) == STATUS_OK;) {
+        struct slice ns = slice_equal(row.ns, slice_text(FILES_NAMESPACE))
+                              ? file_record_bucket(row.name)
+                              : row.ns;
+
+        if (ns.size == 0 || node_history_is_locked(node, ns))
+            return true;
+    }
+    return false;
+}
+
+bool node_history_forbids(const struct node *node, const struct op *op)
+{
+    struct txn_part part;
+
+    if (node->history.locked_count == 0 || op->honors_object_lock)
+        return false;
+    if (op->kind == OP_RESTORE)
+        return policy_forbids_rows(node, op->restore.rows);
+    if (op_is_update(op, UPDATE_TXN) && op->kv.is_multi_row) {
+        for (struct reader in = reader_over(op->kv.body); txn_part_take(&in, &part);)
+            if (node_history_is_locked(node, part.ns))
+                return true;
+        return false;
+    }
+    return (node_op_is_write(op) || op->kind == OP_PURGE || op->kind == OP_ERASE ||
+            op->kind == OP_ROLLBACK || op->kind == OP_SPACE_DELETE) &&
+           node_history_is_locked(node, op->ns);
 }
 
 /* --- garbage collection */

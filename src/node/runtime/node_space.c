@@ -14,6 +14,8 @@ void node_space_settings(const struct node *node, struct slice ns, struct space_
                                         .placement = PLACEMENT_SPREAD};
     if (node->spaces)
         place_spaces_apply(node->spaces, ns, settings);
+    if (settings->ttl_ms > 0 && node_history_is_locked(node, ns))
+        settings->ttl_ms = 0; /* an expired value is not a version */
     if (settings->consistency == CONSISTENCY_ONE && node_is_ordered(node, ns)) {
         const struct space_record *own = place_spaces_find(node->spaces, ns);
 

@@ -89,6 +89,8 @@ void node_txn_begin(struct node *node, struct node_task *task)
         return;
     if (node_clock_check(node, &task->op) != STATUS_OK)
         error = STATUS_UNREACHABLE;
+    else if (!task->done && node_history_forbids(node, &task->op))
+        error = STATUS_OBJECT_LOCK;
     else if (task->op.kv.body.size > VALUE_SIZE_MAX - TXN_RECORD_FIXED)
         error = STATUS_TOO_LARGE;
     else if (keys > TXN_PARTS_MAX && !task->op.is_brief) /* only Redis scripts may have more */

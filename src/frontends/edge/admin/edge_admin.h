@@ -28,9 +28,9 @@ edge_finish edge_tokens_body;
 edge_render edge_tokens_reply;
 
 /* --- edge_s3.c */
-edge_build edge_s3_key, edge_s3_keys, edge_s3_policy;
+edge_build edge_s3_key, edge_s3_keys, edge_s3_lock, edge_s3_policy;
 edge_finish edge_s3_key_body, edge_s3_policy_body;
-edge_render edge_s3_key_reply, edge_s3_keys_reply, edge_s3_policy_reply;
+edge_render edge_s3_key_reply, edge_s3_keys_reply, edge_s3_lock_reply, edge_s3_policy_reply;
 
 /* --- edge_apps.c, edge_apps_show.c */
 /* edge_app_exists returns whether an application has a token or its namespaces. */

@@ -207,3 +207,43 @@ void edge_s3_policy_reply(struct edge_answer *answer, const struct result *resul
                                  ? result->values[0].body
                                  : slice_text("{\"Version\":\"2012-10-17\",\"Statement\":[]}"));
 }
+
+/* --- Object Lock, which a restore enables after it has written the objects */
+
+static void lock_close(void *state)
+{
+    file_flow_close(&((struct file_versioning *)state)->base);
+}
+
+enum edge_verdict edge_s3_lock(struct edge_call *call)
+{
+    struct file_versioning *versioning;
+
+    if (!bucket_is_known(call))
+        return VERDICT_FAULT;
+    if (edge_bucket_serves_clients(call->edge, call->slot->ns))
+        return edge_call_fault(call, PROBLEM_CONFLICT,
+                               "this namespace belongs to Redis or Consul clients");
+    if (!(versioning = edge_call_state(call, sizeof *versioning)))
+        return VERDICT_FAULT;
+    call->slot->close = lock_close;
+    call->slot->kind = OP_SPACE_PUT;
+    edge_file_prepare(call->edge, &versioning->base, call->slot->ns, SLICE_NONE);
+    versioning->wanted = VERSIONING_ENABLED;
+    versioning->wants_lock = true;
+    file_versioning_start(versioning);
+    return edge_call_flow(call, &versioning->base.flow);
+}
+
+void edge_s3_lock_reply(struct edge_answer *answer, const struct result *result)
+{
+    const struct file_versioning *versioning = answer->slot->route_data;
+    struct edge_fault fault;
+
+    if (versioning->base.outcome == FILE_OK) {
+        edge_answer_no_content(answer, result);
+        return;
+    }
+    edge_file_fault(&fault, &versioning->base);
+    edge_answer_fault(answer, &fault, NULL);
+}

@@ -256,6 +256,8 @@ static void space_put_history(json_t *object, const struct result_space *space)
         return;
     edge_json_put(object, "history_since", edge_json_time_or_null(space->since_ms));
     edge_json_put(object, "history_used_bytes", edge_json_number(space->history_used));
+    if (space->has_object_lock)
+        edge_json_put(object, "object_lock", json_true());
 }
 
 json_t *edge_space_json(const struct result_space *space, bool is_sized)

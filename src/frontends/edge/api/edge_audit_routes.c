@@ -33,6 +33,7 @@ static const struct {
     {"/v1/s3/keys/{id}", EDGE_DELETE, "s3-key.remove"},
     {"/v1/s3/buckets/{ns}/policy", EDGE_PUT, "bucket.policy"},
     {"/v1/s3/buckets/{ns}/policy", EDGE_DELETE, "bucket.policy"},
+    {"/v1/s3/buckets/{ns}/lock", EDGE_PUT, "bucket.object-lock"},
     {"/v1/routes/{id}", EDGE_PUT, "route.set"},
     {"/v1/routes/{id}", EDGE_DELETE, "route.remove"},
     {"/v1/certificates", EDGE_POST, "certificate.add"},

@@ -26,6 +26,14 @@ bool edge_file_is_path(struct edge_fault *fault, struct slice path)
     return path.size > 0 && path.size <= KEY_SIZE_MAX && is_text;
 }
 
+bool edge_bucket_serves_clients(const struct edge *edge, struct slice ns)
+{
+    const struct edge_config *config = &edge->config;
+
+    return (config->awaited && edge_database_number(edge, SLICE_NONE, ns) >= 0) ||
+           slice_equal(ns, slice_text(config->consul_ns ? config->consul_ns : CONSUL_KV_NS));
+}
+
 struct file_condition edge_file_condition(struct edge_call *call)
 {
     edge_since_parse(call);
@@ -70,12 +78,18 @@ void edge_file_fault(struct edge_fault *fault, const struct file_flow *flow)
         [FILE_PROTECTED] = {PROBLEM_FORBIDDEN,
                             "this access key cannot erase history that the operator has set up",
                             "`gossamer s3 key add NAME --privileged` creates one that can"},
+        [FILE_LOCKED] = {PROBLEM_FORBIDDEN, "Object Lock protects this version", ""},
+        [FILE_EPHEMERAL] =
+            {PROBLEM_CONFLICT,
+             "the version cannot be locked, because it has a TTL or is being deleted", ""},
     };
 
     if (flow->outcome == FILE_FAILED && flow->error.status == STATUS_FULL) {
         edge_fault_set(
             fault, PROBLEM_CONFLICT,
             "there are 256 buckets and other namespaces with settings, which is the limit", NULL);
+    } else if (flow->outcome == FILE_FAILED && flow->error.status == STATUS_FOREIGN) {
+        edge_fault_set(fault, PROBLEM_CONFLICT, "every peer must be upgraded first", NULL);
     } else if (flow->outcome == FILE_FAILED) {
         edge_fault_of_result(fault, &flow->error);
         if (fault->problem != PROBLEM_QUOTA_EXCEEDED)

@@ -195,6 +195,10 @@ bool s3_attributes_read(struct s3_request *request)
         s3_put(out, "\r\n");
     }
     attribute_end(out, start);
+    if (request->lock.wanted.mode != RETENTION_NONE || request->lock.wanted.hold != HOLD_UNSET)
+        s3_attribute_put(
+            out, FILE_RETENTION,
+            file_retention_put((uint8_t[FILE_RETENTION_SIZE]){0}, &request->lock.wanted));
     return !tags || tags_from_header(request, *tags);
 }
 

@@ -63,9 +63,11 @@ static bool bucket_is_name(struct slice name)
 
 static bool bucket_created(struct s3_request *request)
 {
-    if (s3_succeeded(request, &request->single))
-        s3_put_header(request, "Location: /", request->bucket);
-    return false;
+    if (!s3_succeeded(request, &request->single))
+        return false;
+    s3_put_header(request, "Location: /", request->bucket);
+    return s3_is(s3_get(&request->headers, "x-amz-bucket-object-lock-enabled"), "true") &&
+           s3_lock_enable(request, s3_done);
 }
 
 /* Creating a bucket that exists succeeds, as in the region us-east-1. Any region is accepted. */
@@ -144,22 +146,13 @@ static bool bucket_clear(struct s3_request *request)
     return s3_run(request, &request->deletion.collect.base.flow, bucket_cleared);
 }
 
-/* Returns whether Redis or Consul clients rely on the namespace being strong. */
-static bool bucket_serves_clients(const struct edge *edge, struct slice ns)
-{
-    const struct edge_config *config = &edge->config;
-
-    return (config->awaited && edge_database_number(edge, SLICE_NONE, ns) >= 0) ||
-           slice_equal(ns, slice_text(config->consul_ns ? config->consul_ns : CONSUL_KV_NS));
-}
-
 /* Deleting a bucket also deletes its quota, which a key for that bucket must not evade. */
 bool s3_delete_bucket(struct s3_request *request)
 {
     if (request->access.buckets[0])
         return s3_fail(request, S3_AccessDenied,
                        "an access key that is limited to buckets cannot delete them");
-    if (bucket_serves_clients(request->edge, request->bucket))
+    if (edge_bucket_serves_clients(request->edge, request->bucket))
         return s3_fail(request, S3_AccessDenied,
                        "this namespace belongs to Redis or Consul clients; only `gossamer "
                        "namespaces del` deletes it");

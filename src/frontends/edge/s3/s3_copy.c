@@ -66,7 +66,7 @@ static void copy_select(struct file_read *read)
     buffer_init(&mixed, SIZE_MAX);
     if (request->write.part == 0)
         s3_attributes_mix(&mixed, s3_slice(&request->attributes), read->attributes,
-                          copy_replaced(request) | 1u << FILE_CHECKSUM);
+                          copy_replaced(request) | 1u << FILE_CHECKSUM | 1u << FILE_RETENTION);
     s3_checksum_begin(&request->body.hashes.checksum, copy_algorithm(request),
                       request->edge->states[LISTENER_S3]);
     buffer_close(&request->attributes);

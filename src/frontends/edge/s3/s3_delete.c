@@ -45,7 +45,8 @@ static bool delete_start(struct s3_request *request, s3_stage *then)
 
     request->after_open = then;
     request->has_marker = false;
-    if (removes && !request->versioning.is_protected)
+    if (removes && !request->versioning.is_protected &&
+        (!s3_is_locked(request) || s3_knows_time(request)))
         return s3_version_remove(request, false, delete_removed);
     if (removes)
         (void)s3_succeeded(request, &(struct file_flow){.outcome = FILE_PROTECTED});

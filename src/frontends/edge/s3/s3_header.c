@@ -25,8 +25,12 @@ static const struct {
     {"bucket-namespace", "global"},
     {"cf-id", ""},                                    /* added by CloudFront */
     {"storage-class", "STANDARD REDUCED_REDUNDANCY"}, /* the second only permits fewer copies */
-    {"bucket-object-lock-enabled server-side-encryption-bucket-key-enabled", "false"},
-    {"bypass-governance-retention", ""}, /* no object has a retention */
+    {"server-side-encryption-bucket-key-enabled", "false"},
+    {"bucket-object-lock-enabled", "true false"},
+    {"bucket-object-lock-token bypass-governance-retention", ""},
+    {"object-lock-mode", "GOVERNANCE COMPLIANCE"},
+    {"object-lock-legal-hold", "ON OFF"},
+    {"object-lock-retain-until-date", ""},
 };
 
 /* The headers that a read must not ignore, because they are conditions for its success. */
@@ -82,6 +86,8 @@ static bool header_accept(const struct s3_operation *operation, struct slice nam
         (operation->flags & S3_DELETES &&
          edge_words_have("if-match-size if-match-last-modified-time", name)))
         return true;
+    if (slice_has_prefix(name, slice_text("object-lock-")) && !(operation->flags & S3_CREATES))
+        return !(operation->flags & S3_WRITES);
     for (size_t i = 0; i < sizeof HEADERS / sizeof *HEADERS; i++) {
         struct slice word;
 

@@ -8,6 +8,7 @@
  *   s3_public.c    or else, without a signature, consults the bucket's policy
  *   s3_request.c   checks that the bucket exists
  *   s3_version.c   finds out whether the bucket has versioning
+ *   s3_lock.c      chooses the lock of a new object
  *   s3_body.c      decodes and verifies the body: before the operation starts, or for an upload
  *                  while it runs
  *   the operation  runs flows, and renders the response
@@ -153,8 +154,9 @@ struct s3_operation {
 #define S3_FORM 16u      /* the signature and the headers are among the fields of its body */
 #define S3_JOINS 32u     /* a checksum header is about the object, and not the body */
 #define S3_DELETES 64u   /* it takes the x-amz-if-match-* headers */
-#define S3_VERSIONS 128u /* it depends on the bucket's versioning */
+#define S3_VERSIONS 128u /* it depends on the bucket's versioning, as every write does */
 #define S3_PUBLIC 256u   /* a policy may allow it without a signature */
+#define S3_CREATES 512u  /* it gives a new object its attributes */
 
 struct s3_form {
     struct slice boundary; /* with the line break and the dashes before it */
@@ -196,6 +198,7 @@ struct s3_request {
     struct file_versioning versioning;
     struct file_version_list versions;
     struct file_remove removal;
+    struct file_lock lock;       /* its `wanted` is also the lock of a new object */
     bool has_marker;             /* a deletion has written or removed a delete marker */
     bool is_writing, is_reading; /* `write` takes content; `download.read` has an op */
 
@@ -435,6 +438,12 @@ static inline bool s3_is_versioned(const struct s3_request *request)
 {
     return request->versioning.base.versioned_ms != 0;
 }
+static inline bool s3_is_locked(const struct s3_request *request)
+{
+    return request->versioning.base.is_locked;
+}
+/* s3_versioning_run runs request->versioning for a bucket, and continues with `then`. */
+bool s3_versioning_run(struct s3_request *request, struct slice bucket, s3_stage *then);
 /* s3_version_read reads a version id, or sets the error. The next two write one. */
 bool s3_version_read(struct s3_request *request, struct slice text, struct file_version *version);
 void s3_xml_version(struct buffer *out, const char *name, const struct file_version *version);
@@ -447,6 +456,19 @@ bool s3_version_was_read(struct s3_request *request);
 void s3_version_assign(struct s3_request *request);
 /* s3_version_remove runs a file_remove of request->version. */
 bool s3_version_remove(struct s3_request *request, bool only_tidies, s3_stage *then);
+
+/* --- s3_lock.c */
+/* s3_lock_admit sets request->lock.wanted for a write, and continues with s3_acl_admit. */
+s3_stage s3_lock_admit;
+/* s3_lock_confirm ends a write to a locked bucket, and fails it if the bucket is being deleted. */
+s3_stage s3_lock_confirm;
+/* s3_lock_describe adds the headers about a version's lock, and s3_lock_enable enables versioning
+ * and Object Lock. Both continue with `then`. */
+bool s3_lock_describe(struct s3_request *request, s3_stage *then);
+bool s3_lock_enable(struct s3_request *request, s3_stage *then);
+/* s3_default_accept compiles the ObjectLockConfiguration in request->xml, unless it is invalid. */
+s3_stage s3_default_accept;
+bool s3_bypasses_governance(const struct s3_request *request);
 
 /* --- s3_cors.c */
 /* s3_cors_check adds the headers for the request's origin, and continues with `then`. */
@@ -473,7 +495,8 @@ s3_stage s3_done;
 
 /* --- the operations */
 s3_stage s3_list_buckets, s3_create_bucket, s3_delete_bucket, s3_get_location, s3_get_versioning,
-    s3_put_versioning, s3_put_setting, s3_get_setting, s3_delete_setting, s3_get_attributes, s3_acl,
+    s3_put_versioning, s3_put_setting, s3_get_setting, s3_delete_setting, s3_get_attributes,
+    s3_get_default, s3_put_default, s3_get_lock, s3_put_retention, s3_put_hold, s3_acl,
     s3_get_policy_status, s3_list_objects, s3_put_object, s3_post_object, s3_get_object,
     s3_delete_object, s3_delete_objects, s3_copy, s3_get_tags, s3_put_tags, s3_create_upload,
     s3_upload_part, s3_complete_upload, s3_abort_upload, s3_list_parts, s3_list_uploads;

@@ -78,6 +78,15 @@ static bool get_step(struct flow *flow, const struct result *result)
     return false;
 }
 
+static bool get_start(struct s3_request *request)
+{
+    request->download.read.version = request->version;
+    s3_prepare(request, &request->download.read.base);
+    file_read_start(&request->download.read);
+    request->transfer.flow.step = get_step;
+    return edge_transfer_adopt(&request->transfer, &request->download.read.base.flow);
+}
+
 bool s3_get_object(struct s3_request *request)
 {
     const struct slice *part = s3_find(&request->params, "partNumber");
@@ -88,11 +97,7 @@ bool s3_get_object(struct s3_request *request)
         return s3_fail(request, S3_InvalidArgument,
                        "partNumber must be from 1 to 10000, and excludes Range");
     request->download.part = (uint32_t)number;
-    request->download.read.version = request->version;
-    s3_prepare(request, &request->download.read.base);
-    file_read_start(&request->download.read);
-    request->transfer.flow.step = get_step;
-    return edge_transfer_adopt(&request->transfer, &request->download.read.base.flow);
+    return s3_lock_describe(request, get_start);
 }
 
 void s3_get_object_reply(struct s3_request *request, struct edge_answer *answer)

@@ -16,6 +16,7 @@ static void request_close(struct edge_transfer *transfer)
     file_flow_close(&request->versioning.base);
     file_version_list_close(&request->versions);
     file_remove_close(&request->removal);
+    file_lock_close(&request->lock);
     buffer_close(&request->text);
     buffer_close(&request->form.text);
     buffer_close(&request->document);
@@ -49,6 +50,7 @@ void s3_prepare(const struct s3_request *request, struct file_flow *flow)
 {
     edge_file_prepare(request->edge, flow, request->bucket, request->key);
     flow->versioned_ms = request->versioning.base.versioned_ms;
+    flow->is_locked = s3_is_locked(request);
     flow->wall_ms -= request->transfer.flow.elapsed / 1000;
     flow->flow.elapsed = request->transfer.flow.elapsed;
 }
@@ -78,6 +80,7 @@ static enum s3_error request_error_of(enum file_outcome outcome, enum edge_probl
         [FILE_NO_VERSION] = S3_NoSuchVersion,
         [FILE_BAD_PART] = S3_InvalidPart,
         [FILE_PROTECTED] = S3_AccessDenied,
+        [FILE_LOCKED] = S3_AccessDenied,
         [FILE_SMALL_PART] = S3_EntityTooSmall};
     unsigned status = edge_problem_row(problem)->status;
 
@@ -156,6 +159,7 @@ bool s3_run_op(struct s3_request *request, flow_step *step, enum op_kind kind, s
                                &(struct flow){.op = {.kind = kind,
                                                      .consistency = CONSISTENCY_QUORUM,
                                                      .sloppy = SLOPPY_NO,
+                                                     .honors_object_lock = s3_is_locked(request),
                                                      .ns = ns,
                                                      .key = key}});
 }
@@ -189,6 +193,8 @@ bool s3_write_done(struct s3_request *request)
         return false;
     if (!file_version_is_null(version))
         s3_version_header(request, S3_VERSION_ID, version, false);
+    if (s3_is_locked(request) && request->write.version.has_id)
+        return s3_lock_confirm(request);
     /* The object is written, so a failure to free the null version is not reported. */
     return version->has_removed && s3_version_remove(request, true, s3_done);
 }

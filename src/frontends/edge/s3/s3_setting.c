@@ -22,6 +22,8 @@ static const struct setting {
     {"policy", FILE_POLICY_KEY, "bucket.policy", S3_NoSuchBucketPolicy, s3_policy_accept},
     {"publicAccessBlock", FILE_BLOCK_KEY, "bucket.public-access-block",
      S3_NoSuchPublicAccessBlockConfiguration, s3_block_accept},
+    {"object-lock", FILE_RETENTION_KEY, "bucket.object-lock",
+     S3_ObjectLockConfigurationNotFoundError, s3_default_accept},
 };
 
 static const struct setting *setting_of(const struct s3_request *request)

@@ -3,7 +3,7 @@
 
 /* --- the state */
 
-static bool versioning_run(struct s3_request *request, struct slice bucket, s3_stage *then)
+bool s3_versioning_run(struct s3_request *request, struct slice bucket, s3_stage *then)
 {
     s3_prepare(request, &request->versioning.base);
     request->versioning.base.bucket = bucket;
@@ -16,7 +16,7 @@ static bool versioning_known(struct s3_request *request)
 {
     if (request->versioning.base.error.status == STATUS_MISSING)
         return s3_fail(request, S3_NoSuchBucket, "there is no such bucket");
-    return s3_succeeded(request, &request->versioning.base) && s3_acl_admit(request);
+    return s3_succeeded(request, &request->versioning.base) && s3_lock_admit(request);
 }
 
 static bool versioning_source_known(struct s3_request *request)
@@ -25,16 +25,16 @@ static bool versioning_source_known(struct s3_request *request)
     if (request->versioning.base.outcome != FILE_OK ||
         slice_equal(request->source_bucket, request->bucket))
         return versioning_known(request);
-    return versioning_run(request, request->bucket, versioning_known);
+    return s3_versioning_run(request, request->bucket, versioning_known);
 }
 
 bool s3_versioning_read(struct s3_request *request)
 {
-    if (!(request->operation->flags & S3_VERSIONS))
-        return s3_acl_admit(request);
+    if (!(request->operation->flags & (S3_VERSIONS | S3_WRITES)))
+        return s3_lock_admit(request);
     if (request->source_bucket.size > 0)
-        return versioning_run(request, request->source_bucket, versioning_source_known);
-    return versioning_run(request, request->bucket, versioning_known);
+        return s3_versioning_run(request, request->source_bucket, versioning_source_known);
+    return s3_versioning_run(request, request->bucket, versioning_known);
 }
 
 static bool versioning_shown(struct s3_request *request)
@@ -53,7 +53,7 @@ static bool versioning_shown(struct s3_request *request)
 bool s3_get_versioning(struct s3_request *request)
 {
     request->versioning.is_exact = true;
-    return versioning_run(request, request->bucket, versioning_shown);
+    return s3_versioning_run(request, request->bucket, versioning_shown);
 }
 
 static bool versioning_stored(struct s3_request *request)
@@ -78,9 +78,11 @@ bool s3_put_versioning(struct s3_request *request)
         return s3_fail(request, S3_NotImplemented, "only the Status of versioning can be set");
     if (!s3_is(status, "Enabled") && !s3_is(status, "Suspended"))
         return s3_fail(request, S3_MalformedXML, "the Status must be Enabled or Suspended");
+    if (s3_is_locked(request) && !s3_is(status, "Enabled"))
+        return s3_fail(request, S3_InvalidBucketState, "Object Lock needs versioning");
     request->versioning.wanted =
         s3_is(status, "Enabled") ? VERSIONING_ENABLED : VERSIONING_SUSPENDED;
-    return versioning_run(request, request->bucket, versioning_stored);
+    return s3_versioning_run(request, request->bucket, versioning_stored);
 }
 
 /* --- ids */
@@ -154,6 +156,7 @@ bool s3_version_remove(struct s3_request *request, bool only_tidies, s3_stage *t
     memcpy(removal->id, request->version.id, FILE_ID_SIZE);
     removal->condition = request->write.condition;
     removal->only_tidies = only_tidies;
+    removal->lock.bypasses_governance = s3_bypasses_governance(request);
     file_remove_start(removal);
     return s3_run(request, &removal->write.base.flow, then);
 }

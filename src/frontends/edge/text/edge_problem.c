@@ -72,6 +72,7 @@ enum edge_problem edge_problem_of(enum status status)
         [STATUS_FUTURE] = PROBLEM_FUTURE_TIME,
         [STATUS_HISTORY_BYTES] = PROBLEM_CONFLICT,
         [STATUS_EXPIRED] = PROBLEM_CONFLICT,
+        [STATUS_OBJECT_LOCK] = PROBLEM_CONFLICT,
     };
     size_t index = (size_t)status;
 

@@ -1,0 +1,156 @@
+"""Checks Object Lock, with the cluster of files.py."""
+import contextlib
+import json
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime, timedelta
+
+import boto3
+from botocore.exceptions import ClientError
+from daemons import free_port, wait_until
+from files import LARGE, SECRET, main, ready_daemon, refused
+
+BIG = LARGE[:(1 << 20) + 5]
+
+
+def after(**period):
+    return (datetime.now(UTC) + timedelta(**period)).replace(microsecond=0)
+
+
+def succeeds(call, **arguments):
+    try:
+        call(**arguments)
+    except ClientError as error:
+        assert error.response["ResponseMetadata"]["HTTPStatusCode"] < 500, error
+        return False
+    return True
+
+
+def locked_bucket(c, bucket, **default):
+    c.s3.create_bucket(Bucket=bucket, ObjectLockEnabledForBucket=True)
+    if default:
+        c.s3.put_object_lock_configuration(Bucket=bucket, ObjectLockConfiguration={
+            "ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": default}})
+
+
+def put(c, bucket, key="k", body=b"x", **more):
+    at = {"Bucket": bucket, "Key": key}
+    return at | {"VersionId": c.s3.put_object(**at, Body=body, **more)["VersionId"]}
+
+
+def test_nothing_removes_a_version_in_compliance_mode(c):
+    strong = c.client("strong", privileged=True)
+    locked_bucket(c, "vault", Mode="COMPLIANCE", Days=1)
+    small, large = put(c, "vault", "small"), put(c, "vault", "large", BIG)
+    c.tool("backup", str(c.folder / "vault.backup"), "--ns", "vault")
+    c.s3.delete_object(Bucket="vault", Key="large")
+    for at in (small, large):
+        refused("AccessDenied", strong.delete_object, **at, BypassGovernanceRetention=True)
+        for retention in ({"Mode": "GOVERNANCE", "RetainUntilDate": after(days=9)}, {},
+                          {"Mode": "COMPLIANCE", "RetainUntilDate": after(hours=23)}):
+            refused("AccessDenied", strong.put_object_retention, **at, Retention=retention,
+                    BypassGovernanceRetention=True)
+    refused("InvalidBucketState", strong.put_bucket_versioning, Bucket="vault",
+            VersioningConfiguration={"Status": "Suspended"})
+    refused("BucketNotEmpty", strong.delete_bucket, Bucket="vault")
+    for method, path, body in (
+            ("DELETE", "history/vault/small", None), ("DELETE", "history/vault/large", None),
+            ("DELETE", "kv/vault/small", None), ("PUT", "kv/vault/small?ttl=1s", b"y"),
+            ("DELETE", "kv/vault?prefix=&confirm=vault", None), ("DELETE", "namespaces/vault", None),
+            ("PUT", "files/vault/small", b"y"), ("DELETE", "files/vault/small", None),
+            *(("PATCH", "namespaces/vault", json.dumps(change).encode()) for change in (
+                {"history": "off"}, {"history": "1s"}, {"history": None}, {"history_bytes": 1},
+                {"ttl": "1s"}, {"eviction": "allkeys-lru", "quota_bytes": 1}, {"conflict": "lww"},
+                {"eviction": "allkeys-lru", "history": "off"}))):
+        assert c.api(f"/v1/{path}", method, body)[0] == 409, (method, path, body)
+    for line in ("EXPIRE small 1", "DEL small", "RENAME small other", "FLUSHDB"):
+        assert c.command(line, "vault").startswith(b"-"), line
+    assert b"Object Lock" in c.tool("rollback", "vault/small", "--to", "now", "--yes", code=5).stderr
+    assert b"Object Lock" in c.tool("restore", str(c.folder / "vault.backup"), "--replace", "--yes",
+                                    code=8).stderr
+    wait_until("the replaced chunks are deleted",
+               lambda: not any(row["size"] == 1 << 20 for row in c.keys("vault")))
+    assert c.other.get_object(**large)["Body"].read() == BIG
+    assert c.read("vault", "small") == b"x"
+
+
+def test_a_version_can_be_deleted_when_its_retention_ends(c):
+    locked_bucket(c, "brief")
+    until = after(seconds=3)
+    at = put(c, "brief", ObjectLockMode="COMPLIANCE", ObjectLockRetainUntilDate=until)
+    c.s3.put_object_tagging(**at, Tagging={"TagSet": [{"Key": "a", "Value": "b"}]})
+    c.s3.delete_object(**put(c, "brief"))  # this writes the first version again
+    assert c.other.head_object(Bucket="brief", Key="k")["ObjectLockRetainUntilDate"] == until
+    wait_until("the retention ends", lambda: succeeds(c.other.delete_object, **at))
+    assert datetime.now(UTC) >= until
+    c.s3.delete_bucket(Bucket="brief")
+    c.s3.create_bucket(Bucket="brief")
+    refused("ObjectLockConfigurationNotFoundError", c.other.get_object_lock_configuration,
+            Bucket="brief")
+    refused("InvalidRequest", c.s3.put_object, Bucket="brief", Key="k", ObjectLockLegalHoldStatus="ON")
+    assert c.api("/v1/files/brief/k", "PUT", b"x")[0] == 201
+
+
+def test_governance_and_legal_holds_yield_only_to_a_privileged_key(c):
+    strong = c.client("strong", privileged=True)
+    locked_bucket(c, "governed", Mode="GOVERNANCE", Years=1)
+    upload = c.s3.create_multipart_upload(Bucket="governed", Key="k")
+    at = {"Bucket": "governed", "Key": "k", "UploadId": upload["UploadId"]}
+    parts = [{"PartNumber": 1, "ETag": c.s3.upload_part(**at, PartNumber=1, Body=b"x")["ETag"]}]
+    at = {"Bucket": "governed", "Key": "k", "VersionId": c.s3.complete_multipart_upload(
+        **at, MultipartUpload={"Parts": parts})["VersionId"]}
+    later = put(c, "governed")
+    assert c.other.get_object_retention(**at)["Retention"]["RetainUntilDate"] > after(days=365)
+    refused("NoSuchObjectLockConfiguration", c.other.get_object_legal_hold, **at)
+    refused("AccessDenied", c.s3.delete_object, **at, BypassGovernanceRetention=True)
+    refused("AccessDenied", strong.delete_object, **at)
+    c.s3.put_object_legal_hold(**at, LegalHold={"Status": "ON"})
+    refused("AccessDenied", c.s3.put_object_legal_hold, **at, LegalHold={"Status": "OFF"})
+    refused("AccessDenied", strong.delete_object, **at, BypassGovernanceRetention=True)
+    c.s3.create_bucket(Bucket="copies")
+    c.s3.copy_object(Bucket="copies", Key="k", CopySource=at)
+    c.s3.delete_object(Bucket="copies", Key="k")
+    strong.put_object_legal_hold(**at, LegalHold={"Status": "OFF"})
+    for version in (at, later):
+        strong.delete_object(**version, BypassGovernanceRetention=True)
+    c.s3.delete_bucket(Bucket="governed")
+
+
+def test_a_version_is_never_both_held_and_deleted(c):
+    locked_bucket(c, "race")
+    with ThreadPoolExecutor(2) as pool:
+        for i in range(20):
+            at = put(c, "race", f"k{i}")
+            held = pool.submit(succeeds, c.s3.put_object_legal_hold, **at, LegalHold={"Status": "ON"})
+            deleted = pool.submit(succeeds, c.other.delete_object, **at)
+            assert held.result() != deleted.result()
+            assert succeeds(c.s3.head_object, **at) == held.result()
+
+
+def test_a_restore_brings_the_locks_to_another_cluster(c):
+    locked_bucket(c, "moved", Mode="COMPLIANCE", Days=1)
+    at, until = put(c, "moved", body=BIG), after(days=7)
+    c.s3.put_object_retention(**at, Retention={"Mode": "COMPLIANCE", "RetainUntilDate": until})
+    c.tool("backup", str(c.folder / "moved.backup"))
+    with contextlib.ExitStack() as stack:
+        port = free_port()
+        peer = stack.enter_context(ready_daemon(c.folder, "new", f"s3.listen=127.0.0.1:{port}"))
+        c.tool("restore", str(c.folder / "moved.backup"), port=peer.http)
+        new = boto3.client("s3", endpoint_url=f"http://127.0.0.1:{port}", region_name="anywhere",
+                           aws_access_key_id="all", aws_secret_access_key=SECRET)
+        found = new.get_object(**at)
+        assert (found["ObjectLockRetainUntilDate"], found["Body"].read()) == (until, BIG)
+        refused("AccessDenied", new.delete_object, **at)
+
+
+def test_a_backup_is_written_to_a_locked_bucket(c):
+    locked_bucket(c, "backups", Mode="COMPLIANCE", Days=1)
+    c.api("/v1/kv/saved/k", "PUT", b"v")
+    for _ in range(2):
+        c.tool("backup", "s3://backups/daily/", "--ns", "saved", "--keep", "1", environment={
+            "AWS_ENDPOINT_URL": f"http://127.0.0.1:{c.ports[1]}", "AWS_ACCESS_KEY_ID": "all",
+            "AWS_SECRET_ACCESS_KEY": SECRET})
+    assert len(c.other.list_object_versions(Bucket="backups")["Versions"]) >= 2
+
+
+if __name__ == "__main__":
+    main(globals())
