@@ -41,7 +41,8 @@
 #define FILE_POLICY_KEY FILE_RESERVED "policy"
 #define FILE_BLOCK_KEY FILE_RESERVED "public-access-block"
 #define FILE_RETENTION_KEY FILE_RESERVED "retention" /* the default of Object Lock */
-#define FILE_BUCKET_SETTINGS 7u
+#define FILE_LIFECYCLE_KEY FILE_RESERVED "lifecycle"
+#define FILE_BUCKET_SETTINGS 8u
 
 /* A field that is 0 has the default that its comment states. */
 struct files_config {
@@ -51,6 +52,7 @@ struct files_config {
     uint64_t lease_ms;     /* an upload without progress is abandoned after this; 30 minutes */
     uint64_t multipart_ms; /* the same for a multipart upload; 7 days */
     uint64_t grace_ms;     /* the chunks of a replaced file stay readable for this; 2 minutes */
+    uint64_t day_ms;       /* a day of the lifecycle rules; 24 hours */
 };
 
 /* --- what is known about a file */
@@ -96,6 +98,7 @@ struct file_condition {
     uint64_t modified_since, unmodified_since;
     /* S3's conditions of a delete: the exact time as above, and the size plus 1; 0: none. */
     uint64_t modified_at, size;
+    uint64_t revision; /* of the file's value; 0: any */
 };
 
 /* Selects a file of the past. All zero: the present. */
@@ -500,7 +503,8 @@ struct file_remove {
     /* Parameters. */
     uint8_t id[FILE_ID_SIZE];
     struct file_condition condition;
-    bool only_tidies;      /* it only erases the entries that later ones have removed */
+    bool only_tidies;  /* it only erases the entries that later ones have removed */
+    uint64_t revision; /* not 0: FILE_PRECONDITION if the version has been written again since */
     struct file_lock lock; /* the caller sets only `bypasses_governance` */
     /* Outcome. */
     bool was_marker;
@@ -562,6 +566,49 @@ struct file_collect {
 /* file_collect_start makes one pass over the records. A record that fails waits for the next. */
 void file_collect_start(struct file_collect *collect);
 void file_collect_close(struct file_collect *collect);
+
+/* --- lifecycle rules (docs/internals/files.md#lifecycle-rules) */
+
+/* A number that is 0 has no effect. */
+struct file_rule {
+    struct slice prefix, tags;       /* the second as in FILE_TAGS */
+    uint64_t size_least, size_below; /* in bytes */
+    uint64_t days, date_ms;          /* when the current version expires */
+    uint64_t noncurrent_days;        /* after it was replaced, a version is deleted, */
+    uint64_t kept_versions;          /* unless it is among this many newest noncurrent ones */
+    uint64_t upload_days;            /* after it began, a multipart upload is aborted */
+    bool removes_markers;            /* those that hide no version */
+    bool may_erase;                  /* as in struct file_versioning */
+};
+
+/* file_rule_put appends a rule. FILE_LIFECYCLE_KEY has a document, a zero byte, and such rules. */
+void file_rule_put(struct buffer *out, const struct file_rule *rule);
+
+struct file_expire {
+    struct file_flow base; /* its wall_ms must be confirmed */
+    /* Parameter. */
+    struct prng prng;
+    /* Outcome. */
+    uint64_t deleted; /* objects, versions and uploads */
+    /* Private. */
+    struct buffer buckets, setting, pending, entries;
+    struct reader buckets_left, rules_left, pending_left;
+    struct slice rules, prefix, after;
+    uint8_t position[KEY_SIZE_MAX];
+    uint64_t day, revision;         /* of the claim, and of the rules */
+    size_t index, newer, remaining; /* an entry; the versions before it; those that still exist */
+    bool is_last_page, has_failed, reads_history;
+    struct file_versioning versioning;
+    struct file_list uploads;
+    struct file_read read;
+    struct file_remove removal;
+    struct file_flow *inner;
+    bool (*then)(struct file_expire *expire);
+};
+
+/* file_expire_start applies the rules of each bucket, unless a peer has already done so today. */
+void file_expire_start(struct file_expire *expire);
+void file_expire_close(struct file_expire *expire);
 
 /* --- buckets */
 

@@ -1,4 +1,5 @@
-/* host_collector.h: runs the collector of files.h, which deletes the chunks that no file uses. */
+/* host_collector.h: runs the collector of files.h, which deletes the chunks that no file uses,
+ * and applies lifecycle rules. */
 #ifndef GOSSAMER_HOST_COLLECTOR_H
 #define GOSSAMER_HOST_COLLECTOR_H
 

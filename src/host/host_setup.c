@@ -378,7 +378,8 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
                     &host->metrics},
     };
 
-    host->files = (struct files_config){.grace_ms = host_number(host, SETTING_FILES_GRACE)};
+    host->files = (struct files_config){.grace_ms = host_number(host, SETTING_FILES_GRACE),
+                                        .day_ms = host_number(host, SETTING_FILES_LIFECYCLE_DAY)};
     host_config_show(host->config, host->settings);
     host_random(&edge.seed, sizeof edge.seed);
     return edge;

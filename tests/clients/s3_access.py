@@ -15,7 +15,7 @@ def test_signature_version_2(c):
     old.create_bucket(Bucket="second")
     old.put_object(**at, Body=LARGE, ContentType="text/plain", Metadata={"b": "1", "a": "2"})
     assert old.list_objects(Bucket="second")["Contents"][0]["Key"] == at["Key"]
-    assert old.get_object_tagging(**at)["TagSet"] == []
+    assert old.head_object(**at, VersionId="null")["Metadata"] == {"a": "2", "b": "1"}
     refused("SignatureDoesNotMatch", c.client("all", secret="wrong", signature="s3").get_object, **at)
 
     link = old.generate_presigned_url("get_object", at | {"ResponseContentType": "a/b"})
@@ -122,7 +122,7 @@ def test_a_public_prefix_allows_only_reading_its_objects(c):
     assert fetch(url(c, "site/img/../secret"))[0] == 404
     for method in ("PUT", "DELETE"):
         assert fetch(url(c, "site/img/a.html"), method)[0] == 403
-    c.tool("s3", "public", "rm", "site/img", code=4)
+    c.tool("s3", "public", "rm", "site/img", code=3)
     c.tool("s3", "public", "rm", "site/img/")
     assert fetch(url(c, "site/img/a.html"))[0] == 403
     c.tool("s3", "public", "rm", "site")

@@ -224,7 +224,7 @@ def test_what_cannot_change_a_request_is_accepted(c):
     assert element(send(c, "GET", "lenient?continuation-token=&metadata=true"), "Key") == "f"
 
     for method, url in (("PUT", "/f?renameObject"), ("PUT", "/f?partNumber=1"), ("PUT", "/f?newOperation"),
-                        ("DELETE", "/f?versionid=null"), ("DELETE", "?lifecycle"),
+                        ("DELETE", "/f?versionid=null"), ("DELETE", "?website"),
                         ("GET", "/f?torrent"), ("GET", "?start-after=f")):
         assert send(c, method, "lenient" + url)[0] == 501, url
     assert send(c, "PUT", "lenient/f", x_amz_copy_source="")[0] == 400

@@ -1,6 +1,7 @@
-"""Checks Object Lock, with the cluster of files.py."""
+"""Checks Object Lock and lifecycle rules, with the cluster of files.py and days of one second."""
 import contextlib
 import json
+import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 
@@ -64,7 +65,7 @@ def test_nothing_removes_a_version_in_compliance_mode(c):
         assert c.api(f"/v1/{path}", method, body)[0] == 409, (method, path, body)
     for line in ("EXPIRE small 1", "DEL small", "RENAME small other", "FLUSHDB"):
         assert c.command(line, "vault").startswith(b"-"), line
-    assert b"Object Lock" in c.tool("rollback", "vault/small", "--to", "now", "--yes", code=5).stderr
+    assert b"Object Lock" in c.tool("rollback", "vault/small", "--to", "now", "--yes", code=4).stderr
     assert b"Object Lock" in c.tool("restore", str(c.folder / "vault.backup"), "--replace", "--yes",
                                     code=8).stderr
     wait_until("the replaced chunks are deleted",
@@ -152,5 +153,81 @@ def test_a_backup_is_written_to_a_locked_bucket(c):
     assert len(c.other.list_object_versions(Bucket="backups")["Versions"]) >= 2
 
 
+def set_rules(client, bucket, *rules):
+    client.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={
+        "Rules": [{"Status": "Enabled", "Filter": {}, **rule} for rule in rules]})
+
+
+def keys(c, bucket):
+    return [row["Key"] for row in c.other.list_objects_v2(Bucket=bucket).get("Contents", [])]
+
+
+def versions(c, bucket):
+    found = c.other.list_object_versions(Bucket=bucket)
+    return {row["VersionId"] for kind in ("Versions", "DeleteMarkers") for row in found.get(kind, [])}
+
+
+def test_rules_expire_objects_by_prefix_tag_and_size(c):
+    c.s3.create_bucket(Bucket="aging")
+    started = time.monotonic()
+    for key, body, tags in (("logs/a", BIG, ""), ("logs/b/c", b"", ""), ("logsx", b"", ""),
+                            ("t/both", BIG, "k=a%20b&z=1&y=2"), ("t/one", b"", "k=a%20b"),
+                            ("t/other", b"", "k=a%20bc&z=1"), ("s/3", b"123", ""), ("s/4", b"1234", ""),
+                            ("s/5", b"12345", ""), ("off", b"", ""), ("late", b"", ""), ("dated", b"", "")):
+        c.s3.put_object(Bucket="aging", Key=key, Body=body, Tagging=tags)
+    uploads = [c.s3.create_multipart_upload(Bucket="aging", Key=key) for key in ("logs/u", "u")]
+    soon = {"Expiration": {"Days": 2}}
+    set_rules(
+        c.s3, "aging",
+        {"Filter": {"Prefix": "logs/"}, "AbortIncompleteMultipartUpload": {"DaysAfterInitiation": 1}} | soon,
+        {"Filter": {"And": {"Tags": [{"Key": "z", "Value": "1"}, {"Key": "k", "Value": "a b"}]}}} | soon,
+        {"Filter": {"And": {"Prefix": "s/", "ObjectSizeGreaterThan": 3, "ObjectSizeLessThan": 5}}} | soon,
+        {"Filter": {"Prefix": "off"}, "Status": "Disabled"} | soon,
+        {"Filter": {"Prefix": "late"}, "Expiration": {"Date": "2999-01-01T00:00:00Z"}},
+        {"Filter": {"Prefix": "dated"}, "Expiration": {"Date": "2020-01-01T00:00:00Z"}})
+    assert len(c.other.get_bucket_lifecycle_configuration(Bucket="aging")["Rules"]) == 6
+    wait_until("the first object expires", lambda: "logs/a" not in keys(c, "aging"))
+    assert time.monotonic() - started > 2
+    wait_until("all have expired", lambda: len(keys(c, "aging")) <= 7)
+    assert keys(c, "aging") == ["late", "logsx", "off", "s/3", "s/5", "t/one", "t/other"]
+    wait_until("the upload is aborted", lambda: [row["UploadId"] for row in c.other.list_multipart_uploads(
+        Bucket="aging")["Uploads"]] == [uploads[1]["UploadId"]])
+    wait_until("the chunks are freed", lambda: all(row["size"] < 1 << 20 for row in c.keys("aging")))
+
+
+def test_rules_delete_old_versions_and_markers_but_no_locked_version(c):
+    locked_bucket(c, "pruned")
+    held = put(c, "pruned", "held", ObjectLockLegalHoldStatus="ON")
+    retained = put(c, "pruned", "retained", ObjectLockMode="GOVERNANCE",
+                   ObjectLockRetainUntilDate=after(days=1))
+    recent = [put(c, "pruned", "keep/k", BIG if i == 0 else b"") for i in range(5)][2:]
+    put(c, "pruned", "gone")
+    hidden = [c.s3.delete_object(Bucket="pruned", Key=key) for key in ("held", "retained")]
+    set_rules(c.client("strong", privileged=True), "pruned",
+              {"Filter": {"Prefix": "keep/"},
+               "NoncurrentVersionExpiration": {"NoncurrentDays": 1, "NewerNoncurrentVersions": 2}},
+              *({"Filter": {"Prefix": key}, "Expiration": {"Days": 1},
+                 "NoncurrentVersionExpiration": {"NoncurrentDays": 1}}
+                for key in ("held", "retained", "gone")))
+    expected = {row["VersionId"] for row in (held, retained, *recent, *hidden)}
+    wait_until("the rules have been applied", lambda: versions(c, "pruned") <= expected)
+    assert versions(c, "pruned") == expected
+
+
+def test_a_rule_that_would_not_be_applied_is_refused(c):
+    c.tool("namespaces", "set", "ruled", "conflict=strong", "history=1d")
+    day = {"Expiration": {"Days": 1}}
+    for code, rules in (
+            ("NotImplemented", [{"Transitions": [{"Days": 1, "StorageClass": "GLACIER"}]}]),
+            ("InvalidArgument", [{"Expiration": {"Days": 0}}]),
+            ("InvalidArgument", [{"Expiration": {"Date": "2030-01-01T01:00:00Z"}}]),
+            ("InvalidArgument", [{"ID": "a"} | day] * 2), ("InvalidRequest", [{}]),
+            ("MalformedXML", [{"Status": "enabled"} | day]),
+            ("MalformedXML", [{"Filter": {"Prefix": "a", "And": {"Prefix": "b"}}} | day]),
+            ("AccessDenied", [{"NoncurrentVersionExpiration": {"NoncurrentDays": 1}}])):
+        refused(code, lambda rules=rules: set_rules(c.s3, "ruled", *rules))
+    refused("NoSuchLifecycleConfiguration", c.other.get_bucket_lifecycle_configuration, Bucket="ruled")
+
+
 if __name__ == "__main__":
-    main(globals())
+    main(globals(), "files.lifecycle_day=1s")

@@ -228,6 +228,9 @@ static enum front_outcome codec_http_outcome(struct front_client *client,
     if (client->front->has_dialogs && (status < 500 || status == 501) &&
         !codec_is_files_error(reply) && !strstr(reply->body, "disks are full"))
         return FRONT_DONE;
+    if (client->front->files && status / 100 == 4 &&
+        (strstr(reply->body, "Object Lock") || strstr(reply->body, "cannot be locked")))
+        return FRONT_DONE;
     if (client->front->expects_rejections && status / 100 == 4)
         return FRONT_REFUSED;
     if (client->front->sim->suspended_us &&

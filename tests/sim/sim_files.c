@@ -16,11 +16,14 @@ enum { FILES_COLLECT = FRONT_EVENTS, FILES_INTERRUPT };
 struct files_world {
     struct files_collector {
         struct file_collect collect;
-        ticket asked;    /* 0: no op is in flight */
-        instant started; /* of the pass; 0: none is running */
-        instant due;     /* of the event that continues it */
+        struct file_expire expire;
+        struct flow *flow; /* of one of these two */
+        ticket asked;      /* 0: no op is in flight */
+        instant started;   /* of the pass; 0: none is running */
+        instant due;       /* of the event that continues it */
     } collectors[FRONT_PEERS_MAX];
     bool is_impatient; /* leases count as ended */
+    bool has_rules;    /* every other pass applies lifecycle rules */
 };
 
 const struct files_config FILES_CONFIG = {.chunk_size = FILES_CHUNK_SIZE,
@@ -28,7 +31,8 @@ const struct files_config FILES_CONFIG = {.chunk_size = FILES_CHUNK_SIZE,
                                           .digest_min = FILES_CHUNK_SIZE / 4,
                                           .lease_ms = LEASE_MS,
                                           .multipart_ms = LEASE_MS,
-                                          .grace_ms = FILES_GRACE_MS};
+                                          .grace_ms = FILES_GRACE_MS,
+                                          .day_ms = FILES_DAY_MS};
 
 static struct files_world *files_world(const struct sim *sim)
 {
@@ -58,6 +62,7 @@ static void collector_stop(struct sim *sim, uint32_t index)
     struct files_collector *collector = &files_world(sim)->collectors[index];
 
     file_collect_close(&collector->collect);
+    file_expire_close(&collector->expire);
     collector->asked = collector->started = 0;
     collector_schedule(sim, index,
                        prng_between(&((struct front *)sim->state)->rng, 1, 2 * PASS_US));
@@ -74,7 +79,16 @@ static void collector_begin(struct sim *sim, const struct sim_node *peer)
     if (world->is_impatient || (files_is_early(sim) && sim->is_faulty))
         config->lease_ms = config->multipart_ms = config->grace_ms = EARLY_MS;
     collector->started = sim->now;
-    file_collect_start(&collector->collect);
+    if (world->has_rules && collector->flow != &collector->expire.base.flow &&
+        node_wall_status(peer->node, sim_mono(sim, peer), sim_wall_ms(sim, peer)) == STATUS_OK) {
+        collector->expire = (struct file_expire){.base = collector->collect.base};
+        prng_init(&collector->expire.prng, prng_next(&sim->rng));
+        collector->flow = &collector->expire.base.flow;
+        file_expire_start(&collector->expire);
+    } else {
+        collector->flow = &collector->collect.base.flow;
+        file_collect_start(&collector->collect);
+    }
 }
 
 static void collector_act(struct sim *sim, struct sim_node *peer)
@@ -85,13 +99,14 @@ static void collector_act(struct sim *sim, struct sim_node *peer)
     if (collector->due > sim->now || collector->asked)
         return;
     if (!peer->node || peer->paused_until > sim->now || !node_is_ready(peer->node) ||
-        (!collector->started && !node_may_store(peer->node, slice_text(FILES_NAMESPACE)))) {
+        (!collector->started && !files_world(sim)->has_rules &&
+         !node_may_store(peer->node, slice_text(FILES_NAMESPACE)))) {
         collector_schedule(sim, peer->index, PASS_US);
         return;
     }
     if (!collector->started)
         collector_begin(sim, peer);
-    event.request.op = collector->collect.base.flow.op;
+    event.request.op = collector->flow->op;
     event.request.ticket = collector->asked = ++sim->tickets;
     sim_step(sim, peer, &event);
 }
@@ -101,7 +116,7 @@ static void collector_reply(struct sim *sim, uint32_t index, const struct result
     struct files_collector *collector = &files_world(sim)->collectors[index];
 
     collector->asked = 0;
-    if (flow_resume(&collector->collect.base.flow, result, sim->now - collector->started)) {
+    if (flow_resume(collector->flow, result, sim->now - collector->started)) {
         collector_schedule(sim, index, 1);
         return;
     }
@@ -240,8 +255,10 @@ static void files_close(struct sim *sim)
 {
     struct files_world *world = files_world(sim);
 
-    for (uint32_t i = 0; world && i < FRONT_PEERS_MAX; i++)
+    for (uint32_t i = 0; world && i < FRONT_PEERS_MAX; i++) {
         file_collect_close(&world->collectors[i].collect);
+        file_expire_close(&world->collectors[i].expire);
+    }
     free(world);
     front_close(sim);
 }
@@ -273,6 +290,55 @@ const struct sim_profile SIM_VERSIONS = {.name = "versions",
                                          .reply = files_reply,
                                          .lost = files_lost,
                                          .close = files_close};
+
+/* --- the profile `retention`, with the workloads of sim_edge_retention.c */
+
+static bool retention_has_wrong_clock(uint64_t seed, const struct sim_plan *plan)
+{
+    return seed % 4 != 0 && plan->peers >= 3;
+}
+
+static void retention_plan(uint64_t seed, struct sim_plan *plan)
+{
+    files_draw(seed, plan);
+    plan->skew = 0;
+    plan->has_equal_clocks = true;
+    plan->elastic &= !retention_has_wrong_clock(seed, plan); /* most clocks must stay right */
+    plan->safety_s = 10;
+}
+
+static void retention_start(struct sim *sim)
+{
+    struct front *front = files_open(sim);
+
+    front->files->has_rules = front->expects_rejections = true;
+    front->think_us += 60000;
+    front_add_clients(front, &FRONT_RETENTION, 5);
+    front_add_clients(front, &FRONT_ATTACKS, 1);
+    files_begin(sim);
+}
+
+/* Sets the clock of one peer, always the same, ahead or back by up to a day. */
+static bool retention_fault(struct sim *sim)
+{
+    static const int64_t errors_ms[] = {0, 10000, -10000, 3600000, -3600000, 86400000};
+
+    if (!retention_has_wrong_clock(sim->seed, &sim->plan) || prng_chance(&sim->rng, 1, 2))
+        return false;
+    sim->nodes[sim->seed % 3].wall_offset_ms =
+        errors_ms[prng_below(&sim->rng, FRONT_COUNT(errors_ms))];
+    return true;
+}
+
+const struct sim_profile SIM_RETENTION = {.name = "retention",
+                                          .draw = retention_plan,
+                                          .start = retention_start,
+                                          .run = front_run,
+                                          .fault = retention_fault,
+                                          .act = files_act,
+                                          .reply = files_reply,
+                                          .lost = files_lost,
+                                          .close = files_close};
 
 /* --- the profile `sites`, with the workloads of sim_edge_sites.c */
 

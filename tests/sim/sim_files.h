@@ -11,9 +11,10 @@
 #define FILES_SECRET "secret"
 #define FILES_CHUNK_SIZE 100u
 #define FILES_GRACE_MS 3000u
+#define FILES_DAY_MS 2000u
 
 extern const struct front_workload FRONT_FILES, FRONT_OBJECTS, FRONT_DEPLOYS, FRONT_VISITS,
-    FRONT_VERSIONS;
+    FRONT_VERSIONS, FRONT_RETENTION, FRONT_ATTACKS;
 extern const struct files_config FILES_CONFIG;
 
 /* Stores the access key of the S3 clients. */

@@ -39,8 +39,8 @@ void file_bucket_create(struct file_flow *flow)
 /* --- deleting. Only the collector deletes chunks, because an upload may commit meanwhile. */
 
 static const char *const SETTINGS[FILE_BUCKET_SETTINGS] = {
-    FILE_CORS_KEY,   FILE_VERSIONING_KEY, FILE_TAGGING_KEY,  FILE_ENCRYPTION_KEY,
-    FILE_POLICY_KEY, FILE_BLOCK_KEY,      FILE_RETENTION_KEY};
+    FILE_CORS_KEY,   FILE_VERSIONING_KEY, FILE_TAGGING_KEY,   FILE_ENCRYPTION_KEY,
+    FILE_POLICY_KEY, FILE_BLOCK_KEY,      FILE_RETENTION_KEY, FILE_LIFECYCLE_KEY};
 
 bool file_key_is_setting(struct slice key)
 {

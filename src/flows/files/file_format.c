@@ -364,7 +364,8 @@ enum file_outcome file_condition_check(const struct file_condition *condition,
 {
     uint64_t modified = info ? info->modified_ms / 1000 + 1 : 0;
 
-    if ((condition->modified_at > 0 && condition->modified_at != modified) ||
+    if ((condition->revision > 0 && (!info || condition->revision != info->revision)) ||
+        (condition->modified_at > 0 && condition->modified_at != modified) ||
         (condition->size > 0 && (!info || condition->size - 1 != info->size)))
         return FILE_PRECONDITION;
     if (condition->match.size > 0

@@ -4,7 +4,6 @@
 #include "keyname.h"
 
 #define KEYS_MAX 200u /* of one page */
-#define ANY_TIME 1u   /* with is_raw, a listing then includes the tombstones that history keeps */
 
 static bool versions_next(struct file_version_list *versions);
 
@@ -108,7 +107,7 @@ static bool versions_next(struct file_version_list *versions)
     if (slice_compare(after, slice_text(FILE_RESERVED "\xff")) < 0)
         after = slice_text(FILE_RESERVED "\xff");
     file_op(base, versions_listed, OP_LIST, base->bucket, SLICE_NONE);
-    base->flow.op.at = ANY_TIME;
+    base->flow.op.at = FILE_ANY_TIME;
     base->flow.op.list =
         (struct op_list){.prefix = list->prefix,
                          .after = after,

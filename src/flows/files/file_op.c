@@ -7,6 +7,7 @@
 #define LEASE_MS (30u * 60000u) /* the slowest permitted client needs 18 minutes per chunk */
 #define MULTIPART_MS (7u * 86400000u)
 #define GRACE_MS 120000u
+#define DAY_MS 86400000u
 #define OP_TIMEOUT_MS 10000u /* a transfer should outlast the failover to another replica */
 #define STEPS_MAX 3u         /* of one key of a transaction */
 #define NEVER_MS UINT64_C(253402300799000) /* the end of the year 9999 */
@@ -21,6 +22,7 @@ void file_flow_begin(struct file_flow *flow)
     config->lease_ms = config->lease_ms ? config->lease_ms : LEASE_MS;
     config->multipart_ms = config->multipart_ms ? config->multipart_ms : MULTIPART_MS;
     config->grace_ms = config->grace_ms ? config->grace_ms : GRACE_MS;
+    config->day_ms = config->day_ms ? config->day_ms : DAY_MS;
     flow->request.max = SIZE_MAX;
     flow->outcome = FILE_OK;
     flow->attempts = 0;

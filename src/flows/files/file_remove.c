@@ -196,8 +196,9 @@ static bool remove_listed(struct flow *flow, const struct result *result)
     if (removal->only_tidies || index == file_entry_count(&removal->entries))
         return remove_doom(removal, false);
     entry = &file_entries(&removal->entries)[index];
-    if (file_condition_check(&removal->condition, entry->is_marker ? NULL : &entry->info) !=
-        FILE_OK)
+    if ((removal->revision != 0 && removal->revision != entry->id.actor) ||
+        file_condition_check(&removal->condition, entry->is_marker ? NULL : &entry->info) !=
+            FILE_OK)
         return file_finish(base, FILE_PRECONDITION);
     removal->was_marker = entry->is_marker;
     return entry->is_current ? remove_replace(removal) : remove_doom(removal, true);

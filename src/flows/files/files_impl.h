@@ -9,9 +9,11 @@
 
 #define RECORD_PREFIX "r/" /* then the bucket, "/", the kind and the id in hex */
 #define LOCK_PREFIX                                                                                \
-    FILE_RESERVED "lock/"  /* then the hash of the path and the version id, in hex                 \
-                            */
-#define RETRIES_MAX 4u     /* attempts of an op that may be repeated */
+    FILE_RESERVED "lock/" /* then the hash of the path and the version id, in hex                  \
+                           */
+#define FILE_ANY_TIME                                                                              \
+    1u                 /* with is_raw, a listing then includes the tombstones that history keeps */
+#define RETRIES_MAX 4u /* attempts of an op that may be repeated */
 #define FENCE_MS 86400000u /* the TTL of a fence */
 
 enum record_kind {
@@ -181,6 +183,21 @@ static inline size_t file_entry_count(const struct buffer *entries)
 {
     return entries->size / sizeof(struct file_entry);
 }
+
+/* --- file_rule.c */
+
+/* Something that a rule may delete. */
+struct file_subject {
+    enum { SUBJECT_CURRENT, SUBJECT_NONCURRENT, SUBJECT_LONE_MARKER, SUBJECT_UPLOAD } kind;
+    uint64_t since_ms, size;
+    uint64_t newer;           /* noncurrent versions that follow it */
+    const struct slice *tags; /* NULL: they are not known, and count as matching */
+};
+/* file_rule_take reads the next rule, and returns false at the end. */
+bool file_rule_take(struct reader *rules, struct file_rule *rule);
+/* file_rules_expire returns whether a rule deletes something at the flow's path by now. */
+bool file_rules_expire(struct slice rules, const struct file_flow *flow,
+                       const struct file_subject *subject);
 
 /* --- file_read.c */
 /* file_read_metadata starts a nested read of the file of `outer`, without its content. */

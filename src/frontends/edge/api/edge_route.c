@@ -212,8 +212,7 @@ static const struct edge_route EDGE_ROUTES[] = {
     {"/v1/s3/buckets/{ns}/policy", EDGE_DELETE, SCOPE_ADMIN, false, 0, "", "", 0, edge_s3_policy,
      NULL, NULL, edge_s3_policy_reply, "Make a bucket private", "204 /v1/s3/buckets/strong/policy"},
     {"/v1/s3/buckets/{ns}/lock", EDGE_PUT, SCOPE_ADMIN, false, 0, "", "", 0, edge_s3_lock, NULL,
-     NULL, edge_s3_lock_reply, "Enable versioning and Object Lock in a bucket, for good",
-     "404,204 /v1/s3/buckets/absent/lock"},
+     NULL, edge_s3_lock_reply, "Enable versioning and Object Lock in a bucket, for good", NULL},
     {"/v1/members", GET_HEAD, SCOPE_READ, false, 0, "state zone tag.", "", OP_MEMBERS,
      edge_cluster_members, NULL, edge_answer_failure, edge_members_reply,
      "List the members, or stream their changes", "200 /v1/members?state=alive"},
@@ -570,7 +569,7 @@ static bool edge_route_promises(struct edge_call *call)
 static bool edge_route_conditions(struct edge_call *call)
 {
 #define KEY_ROUTES "/v1/kv/{ns}/{key...} /v1/crdt/{ns}/{key...}"
-#define TAG_ROUTES KEY_ROUTES " /v1/files/{bucket}/{path...}"
+#define TAG_ROUTES KEY_ROUTES " /v1/files/{bucket}/{path...} /v1/s3/buckets/{ns}/policy"
     static const struct {
         enum edge_field field;
         bool is_refused; /* by the listed routes; otherwise by all others */

@@ -22,6 +22,7 @@ static const struct {
     {"confirm-remove-self-bucket-access", ""}, /* no policy removes any */
     {"object-ownership", "BucketOwnerEnforced BucketOwnerPreferred ObjectWriter"},
     {"request-payer", "requester"},
+    {"transition-default-minimum-object-size", "all_storage_classes_128K"},
     {"bucket-namespace", "global"},
     {"cf-id", ""},                                    /* added by CloudFront */
     {"storage-class", "STANDARD REDUCED_REDUNDANCY"}, /* the second only permits fewer copies */

@@ -470,6 +470,10 @@ bool s3_lock_enable(struct s3_request *request, s3_stage *then);
 s3_stage s3_default_accept;
 bool s3_bypasses_governance(const struct s3_request *request);
 
+/* --- s3_lifecycle.c */
+/* s3_lifecycle_accept compiles the rules in request->document, unless they are invalid. */
+s3_stage s3_lifecycle_accept;
+
 /* --- s3_cors.c */
 /* s3_cors_check adds the headers for the request's origin, and continues with `then`. */
 bool s3_cors_check(struct s3_request *request, s3_stage *then);

@@ -29,6 +29,7 @@ static const struct s3_operation OPERATIONS[] = {
     SETTING("tagging", s3_reply_empty),
     SETTING("encryption", s3_reply_ok),
     SETTING("policy", s3_reply_empty),
+    SETTING("lifecycle", s3_reply_ok),
     SETTING("publicAccessBlock", s3_reply_ok),
     {TARGET_BUCKET, EDGE_GET, "object-lock", "", S3_VERSIONS, s3_get_default, s3_reply_ok},
     {TARGET_BUCKET, EDGE_PUT, "object-lock", "", S3_WRITES, s3_put_default, s3_reply_ok},

@@ -24,6 +24,8 @@ static const struct setting {
      S3_NoSuchPublicAccessBlockConfiguration, s3_block_accept},
     {"object-lock", FILE_RETENTION_KEY, "bucket.object-lock",
      S3_ObjectLockConfigurationNotFoundError, s3_default_accept},
+    {"lifecycle", FILE_LIFECYCLE_KEY, "bucket.lifecycle", S3_NoSuchLifecycleConfiguration,
+     s3_lifecycle_accept},
 };
 
 static const struct setting *setting_of(const struct s3_request *request)
@@ -66,6 +68,9 @@ static bool setting_shown(struct s3_request *request)
     if (value.size == 0)
         return s3_fail(request, setting_of(request)->missing, "the bucket has no such setting");
     s3_add(&request->response, s3_split(&value, 0));
+    if (setting_of(request)->check == s3_lifecycle_accept) /* Terraform waits for this default */
+        s3_put(&request->extra,
+               "x-amz-transition-default-minimum-object-size: all_storage_classes_128K\r\n");
     return false;
 }
 
