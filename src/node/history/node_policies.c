@@ -120,7 +120,8 @@ static void policy_remove(struct node *node, uint32_t at)
 
     node_replicated_remove(node, SUBSYSTEM_POLICIES, history->policies[at]);
     free(history->policies[at]);
-    history->policies[at] = history->policies[--history->count];
+    memmove(history->policies + at, history->policies + at + 1,
+            (--history->count - at) * sizeof(struct history_policy *));
 }
 
 /* Adds a policy that is off. A full list forgets the one that has been off the longest. */
@@ -128,7 +129,7 @@ static struct history_policy *policy_add(struct node *node, struct slice name)
 {
     struct node_history *history = &node->history;
     struct history_policy **all = history->policies, *policy;
-    uint32_t oldest = HISTORY_POLICIES_MAX;
+    uint32_t oldest = HISTORY_POLICIES_MAX, at;
 
     for (uint32_t i = 0; history->count == HISTORY_POLICIES_MAX && i < history->count; i++)
         if (all[i]->keep_ms == 0 &&
@@ -141,7 +142,9 @@ static struct history_policy *policy_add(struct node *node, struct slice name)
         return NULL;
     memcpy(policy->name, name.data, name.size);
     policy->name_size = (uint8_t)name.size;
-    return all[history->count++] = policy;
+    at = node_policy_index(node, name);
+    memmove(all + at + 1, all + at, (history->count++ - at) * sizeof(struct history_policy *));
+    return all[at] = policy;
 }
 
 static bool policy_raise(uint64_t *ours, uint64_t theirs)

@@ -193,6 +193,20 @@ static bool space_can_move(struct node *node, const struct op *op)
     return node_any_down(node) == 0 && (op->lock || op->space.is_dry_run);
 }
 
+/* Returns whether new settings would exceed the number of quotas, or what an older peer holds. */
+static bool space_is_too_many(const struct node *node, const struct op *op)
+{
+    const struct space_record *known = place_spaces_find(node->spaces, op->ns);
+    uint32_t spaces = 0, quotas = 0;
+
+    place_spaces_each (record, node->spaces) {
+        spaces += record != known && !record->is_deleted;
+        quotas += record != known && record->settings.quota > 0;
+    }
+    return (op->space.settings.quota > 0 && quotas >= QUOTAS_MAX) ||
+           (spaces >= NAMESPACES_OLD_MAX && !node_space_is_there(known) && !node_is_upgraded(node));
+}
+
 /* Stores the settings, and starts a change of the replication factor if one is needed. CONFLICT:
  * the namespace would have to be empty. */
 enum status node_space_store(struct node *node, const struct op *request, bool is_empty)
@@ -206,6 +220,8 @@ enum status node_space_store(struct node *node, const struct op *request, bool i
     op->space.settings.is_moving = node_space_moves_keys(node, op);
     is_empty |= op->space.settings.is_moving;
     status = node_space_check(node, op);
+    if (status == STATUS_OK && space_is_too_many(node, op))
+        return STATUS_FULL;
     if (status == STATUS_OK)
         status = node_factor_plan(node, op, is_empty, &plan);
     if (status != STATUS_OK)

@@ -60,7 +60,7 @@ static void quota_add(struct node *node, struct slice ns, const struct space_set
 
         if (!bytes)
             return; /* it refuses nothing */
-        ensure(quotas->count < NAMESPACES_MAX);
+        ensure(quotas->count < QUOTAS_MAX);
         quota = &quotas->items[quotas->count++];
         *quota =
             (struct node_quota){.name = place_spaces_name_hash(node->spaces, ns), .bytes = bytes};
@@ -85,7 +85,7 @@ void node_quota_follow(struct node *node)
         node->state.quotas->items[i].limit = 0;
     place_spaces_each (record, node->spaces) {
         if (record->settings.quota == 0 ||
-            (node->state.quotas && node->state.quotas->count == NAMESPACES_MAX &&
+            (node->state.quotas && node->state.quotas->count == QUOTAS_MAX &&
              !node_quota_of(node, quota_name(record))))
             continue;
         if (!node->state.quotas)

@@ -44,7 +44,7 @@ struct node_quota {
 };
 
 struct node_quotas {
-    struct node_quota items[NAMESPACES_MAX];
+    struct node_quota items[QUOTAS_MAX];
     uint32_t count;
     /* node_quota_sum.c */
     instant sum_at;                /* next word to the others */

@@ -437,6 +437,8 @@ void node_persist_for(struct node *node, const struct node_task *task);
 struct history_policy *node_policy(const struct node *node, struct slice name);
 bool node_policy_is_backup(const struct history_policy *policy);
 bool node_policy_is_complete(const struct history_policy *policy);
+/* Returns where the policy with this name is among all policies, or would be inserted. */
+uint32_t node_policy_index(const struct node *node, struct slice name);
 /* Returns the earliest time that a policy allows to be read, or UINT64_MAX. */
 uint64_t node_policy_since(const struct history_policy *policy);
 /* Returns whether the versions of a namespace are retained, also if only for a backup. */

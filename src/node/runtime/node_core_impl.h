@@ -48,6 +48,8 @@ struct node_net {
     instant too_old_until; /* until then, the status warns of it */
 };
 
+#define PERSIST_SPACES 16u
+
 struct node_persist {
     bool is_dirty;             /* the lists have changed since they were written */
     uint64_t hlc_limit_ms;     /* the stored limit of the HLC, at which a restart begins */
@@ -56,6 +58,7 @@ struct node_persist {
      * durable one, and the latest that was written. */
     uint64_t promised_before, promised_synced, promised_limit;
     uint64_t changes[SYNCED_LISTS], synced[SYNCED_LISTS]; /* applied, and durable */
+    uint64_t changed_spaces[PERSIST_SPACES]; /* a ring: name hashes of the latest changes */
 };
 
 /* node_acks.c */

@@ -72,7 +72,7 @@ struct history_policy {
 };
 
 struct node_history {
-    struct history_policy *policies[HISTORY_POLICIES_MAX]; /* owned */
+    struct history_policy *policies[HISTORY_POLICIES_MAX]; /* owned; sorted by name */
     uint32_t count, on_count, locked_count;
     uint64_t lost[PREFIX_CLASSES]; /* when this peer saw a loss of keys, by replica class */
     instant lost_at;               /* of the latest of these, by the monotonic clock */

@@ -71,11 +71,31 @@ void node_persist_cell(struct node *node)
     node_write_rows(node, row, 1);
 }
 
+/* Returns whether the settings of a namespace may differ from those that are durable. Those of
+ * LOG_NAMESPACE appear without a change of their own. */
+static bool persist_has_changed(const struct node *node, struct slice name)
+{
+    const struct node_persist *persist = node->state.persist;
+    uint64_t at = persist->synced[SYNCED_SPACES], end = persist->changes[SYNCED_SPACES];
+
+    if (end - at > PERSIST_SPACES || (at < end && slice_equal(name, slice_text(LOG_NAMESPACE))))
+        return true;
+    while (at < end && persist->changed_spaces[at % PERSIST_SPACES] !=
+                           place_spaces_name_hash(node->spaces, name))
+        at++;
+    return at < end;
+}
+
 static uint32_t persist_spaces(struct node *node, struct store_row *rows)
 {
-    uint32_t count = node_replicated_rows(node, SUBSYSTEM_SPACES, rows);
+    uint32_t count = 0;
 
-    if (node->spaces && place_spaces_had_together(node->spaces))
+    if (!node->spaces)
+        return 0;
+    place_spaces_each (record, node->spaces)
+        if (persist_has_changed(node, slice_of(record->name, record->name_size)))
+            node_replicated_row(node, SUBSYSTEM_SPACES, record, &rows[count++]);
+    if (place_spaces_had_together(node->spaces))
         persist_number(node, &rows[count++], STORE_TOGETHER_KEY, 1);
     return count;
 }
@@ -240,6 +260,7 @@ void node_persist_again(struct node *node)
     node_persist_soon(node);
     node_persist_clock(node);
     node_replicated_unsave(node);
+    node->state.persist->changes[SYNCED_SPACES] += PERSIST_SPACES + 1; /* all are written */
 }
 
 void node_persist_incarnation(struct node *node, uint64_t incarnation)

@@ -1,6 +1,7 @@
 /* node_policy.c: what the history policies and the floor mean for reads, writes and garbage
  * collection (node_history.h). history/node_policies.c changes the policies. */
 #include "node_core_impl.h"
+#include "bisect.h"
 #include "files.h"
 #include "rows.h"
 #include "txn.h"
@@ -15,12 +16,22 @@ bool node_policy_is_complete(const struct history_policy *policy)
     return policy->keep_ms > 0 && policy->confirmed > policy->stopped;
 }
 
+uint32_t node_policy_index(const struct node *node, struct slice name)
+{
+    struct history_policy *const *all = node->history.policies;
+    uint32_t at;
+
+    BISECT(at, node->history.count,
+           slice_compare(slice_of(all[at]->name, all[at]->name_size), name) < 0);
+    return at;
+}
+
 struct history_policy *node_policy(const struct node *node, struct slice name)
 {
-    pointer_each (struct history_policy, policy, node->history.policies, node->history.count)
-        if (slice_equal(slice_of(policy->name, policy->name_size), name))
-            return policy;
-    return NULL;
+    uint32_t at = node_policy_index(node, name);
+    struct history_policy *policy = at < node->history.count ? node->history.policies[at] : NULL;
+
+    return policy && slice_equal(slice_of(policy->name, policy->name_size), name) ? policy : NULL;
 }
 
 uint64_t node_policy_since(const struct history_policy *policy)
@@ -30,20 +41,30 @@ uint64_t node_policy_since(const struct history_policy *policy)
     return policy->lost > policy->horizon ? policy->lost : policy->horizon;
 }
 
+static uint64_t policy_own_horizon(const struct history_policy *policy, bool for_reads)
+{
+    if (!policy || policy->keep_ms == 0)
+        return UINT64_MAX;
+    return for_reads ? node_policy_since(policy) : policy->horizon;
+}
+
 /* Returns the earliest time that the policies for a namespace retain, or allow to be read, or else
  * UINT64_MAX. A backup also covers the idempotency keys of transactions. */
 static uint64_t policy_horizon(const struct node *node, struct slice ns, bool for_reads)
 {
+    const struct node_history *history = &node->history;
     uint64_t horizon = UINT64_MAX;
 
-    for (uint32_t i = 0; node->history.on_count > 0 && i < node->history.count; i++) {
-        const struct history_policy *policy = node->history.policies[i];
-        uint64_t own = for_reads ? node_policy_since(policy) : policy->horizon;
+    if (history->on_count == 0)
+        return horizon;
+    if (ns.size > 0 && ns.data[0] != '_')
+        horizon = policy_own_horizon(node_policy(node, ns), for_reads);
+    for (uint32_t i = node_policy_index(node, slice_text("_"));
+         i < history->count && node_policy_is_backup(history->policies[i]); i++) {
+        uint64_t own = policy_own_horizon(history->policies[i], for_reads);
 
-        if (policy->keep_ms > 0 && own < horizon &&
-            (node_policy_is_backup(policy)
-                 ? ns.size == 0 || place_spaces_is_strong(node->spaces, ns) || txn_is_record(ns)
-                 : slice_equal(slice_of(policy->name, policy->name_size), ns)))
+        if (own < horizon &&
+            (ns.size == 0 || place_spaces_is_strong(node->spaces, ns) || txn_is_record(ns)))
             horizon = own;
     }
     return horizon;

@@ -61,7 +61,14 @@ static void list_row(struct node *node, const struct replicated_list *list, cons
     node_persist_row(node, row, writer_done(&key), writer_done(&body));
 }
 
-uint32_t node_replicated_rows(struct node *node, enum subsystem list, struct store_row *rows)
+void node_replicated_row(struct node *node, enum subsystem list, const void *entry,
+                         struct store_row *row)
+{
+    list_row(node, list_of(node, list), entry, row);
+}
+
+/* Returns the number of entries, and fills in their rows unless `rows` is NULL. */
+static uint32_t replicated_rows(struct node *node, enum subsystem list, struct store_row *rows)
 {
     const void *entry;
     uint32_t count = 0;
@@ -149,15 +156,15 @@ static void replicated_save(struct node *node)
             continue;
         for (struct reader in = reader_over(removed); reader_left(&in) > 0; count++)
             (void)read_slice(&in, read_u16(&in));
-        rows = effects_alloc(node->fx,
-                             (count + node_replicated_rows(node, id, NULL) + 1) * sizeof(*rows));
+        rows =
+            effects_alloc(node->fx, (count + replicated_rows(node, id, NULL) + 1) * sizeof(*rows));
         count = 0;
         for (struct reader in = reader_over(effects_copy(node->fx, removed)); reader_left(&in) > 0;)
             rows[count++] = (struct store_row){.family = STORE_SYS,
                                                .is_delete = true,
                                                .may_use_reserve = true,
                                                .key = read_slice(&in, read_u16(&in))};
-        count += node_replicated_rows(node, id, rows + count);
+        count += replicated_rows(node, id, rows + count);
         node->state.replicated->is_unsaved[id] = false;
         if (count > 0)
             (void)list_write(node, id, rows, count, 0);

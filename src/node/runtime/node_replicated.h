@@ -55,8 +55,9 @@ void node_replicated_send_all(struct node *node, enum subsystem list, uint64_t p
 
 void node_replicated_load(struct node *node, struct slice key, struct slice body);
 void node_replicated_receive(struct node *node, uint64_t peer, const struct message *message);
-/* Returns the number of entries, and fills in their rows unless `rows` is NULL. */
-uint32_t node_replicated_rows(struct node *node, enum subsystem list, struct store_row *rows);
+/* Fills in the row that stores an entry. */
+void node_replicated_row(struct node *node, enum subsystem list, const void *entry,
+                         struct store_row *row);
 /* The disk may lack entries. */
 void node_replicated_unsave(struct node *node);
 uint64_t node_replicated_digest(const struct node *node);

@@ -1,8 +1,15 @@
 /* node_space_list.c: changes of the settings of namespaces, and their replicated list. The records
  * themselves are kept by place_spaces. */
+#include <stdlib.h>
+
+#include "bisect.h"
 #include "node_core_impl.h"
 
 #define SPACE_DEFAULT "_default"
+#define BRIEF_ROW 16u
+#define BRIEF_UNSORTED_MAX                                                                         \
+    (2 * BRIEF_ROW * (NAMESPACES_OLD_MAX + NAMESPACES_GONE_MAX)) /* bytes                          \
+                                                                  */
 
 static struct slice space_name(const struct space_record *record)
 {
@@ -11,13 +18,14 @@ static struct slice space_name(const struct space_record *record)
 
 static void space_changed(struct node *node, const struct space_record *record, bool is_received)
 {
-    ensure(node->spaces && node->place);
-    node->state.persist->changes[SYNCED_SPACES]++;
+    struct node_persist *persist = node->state.persist;
+    uint64_t name = place_spaces_name_hash(node->spaces, space_name(record));
+
+    ensure(node->place);
+    persist->changed_spaces[persist->changes[SYNCED_SPACES]++ % PERSIST_SPACES] = name;
     node_lists_digest(node);
     node_persist_soon(node);
-    node_trace(node, TRACE_NAMESPACE_CHANGED,
-               place_spaces_name_hash(node->spaces, space_name(record)), record->settings.set,
-               record->stamp);
+    node_trace(node, TRACE_NAMESPACE_CHANGED, name, record->settings.set, record->stamp);
     node_call_hooks(space_changed, node, record, is_received);
 }
 
@@ -170,6 +178,11 @@ void node_space_moved(struct node *node)
 
 /* --- comparing tables with one peer */
 
+static int space_compare_rows(const void *a, const void *b)
+{
+    return memcmp(a, b, BRIEF_ROW);
+}
+
 /* The list in brief, for TABLE. */
 static struct slice space_brief(struct node *node)
 {
@@ -186,16 +199,25 @@ static struct slice space_brief(struct node *node)
         write_u64(&out, place_spaces_name_hash(node->spaces, space_name(record)) + 1);
         write_u64(&out, record->replicas_stamp);
     }
+    if (out.size > 0)
+        qsort(out.data, out.size / BRIEF_ROW, BRIEF_ROW, space_compare_rows);
     return writer_done(&out);
 }
 
-/* Tells whether a brief list has `name` with this stamp or a later one. */
+/* Returns whether a brief list has `name` with this stamp or a later one. Only a list that is too
+ * long for an older peer is known to be sorted. */
 static bool space_is_in(struct slice brief, uint64_t name, uint64_t stamp)
 {
     struct reader in = reader_over(brief);
     bool is_known = stamp == 0;
 
-    while (reader_left(&in) >= 16) {
+    if (brief.size > BRIEF_UNSORTED_MAX) {
+        uint32_t at, count = (uint32_t)(brief.size / BRIEF_ROW);
+
+        BISECT(at, count, bytes_load_u64(brief.data + BRIEF_ROW * at) < name);
+        in = reader_over(slice_of(brief.data + BRIEF_ROW * at, at < count ? BRIEF_ROW : 0));
+    }
+    while (reader_left(&in) >= BRIEF_ROW) {
         uint64_t hash = read_u64(&in), known = read_u64(&in);
 
         is_known |= hash == name && known >= stamp;

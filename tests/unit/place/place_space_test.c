@@ -134,7 +134,7 @@ TEST(test_a_name_is_found_among_many)
     for (unsigned i = 0; i < NAMESPACES_MAX; i++) {
         struct space_record record;
 
-        (void)snprintf(name, sizeof(name), "n%u", i * 7919 % 1000);
+        (void)snprintf(name, sizeof(name), "n%u", i * 7919 % NAMESPACES_MAX);
         record = record_of(name, i + 1, 1);
         assert_int_equal(place_spaces_merge(spaces, &record), STATUS_OK);
         assert_int_equal(place_spaces_find(spaces, slice_text(name))->stamp, i + 1);
@@ -168,7 +168,7 @@ TEST(test_deleted_settings_leave_room)
     struct place_spaces *spaces = place_spaces_new(seed);
     char name[16];
 
-    for (unsigned i = 0; i < 4 * NAMESPACES_MAX; i++) {
+    for (unsigned i = 0; i < NAMESPACES_MAX + 2 * NAMESPACES_GONE_MAX; i++) {
         struct space_record record, gone;
 
         (void)snprintf(name, sizeof(name), "n%u", i);

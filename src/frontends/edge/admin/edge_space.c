@@ -350,9 +350,6 @@ static bool space_refuse_history(struct edge_answer *answer, const struct result
                        "this cluster has split into cells, which do not support history, or has no "
                        "separate partitions left for the requested `replicas`",
                        NULL);
-    } else if (turns_on && result->status == STATUS_FULL) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "at most 256 namespaces can have their own settings or history", NULL);
     } else {
         return false;
     }
@@ -389,7 +386,7 @@ static const struct edge_refusal space_refusals[] = {
      "that are gone for good"},
     {STATUS_FOREIGN, PROBLEM_CONFLICT, "a peer with an older version does not support this setting",
      "upgrade every peer first, or run `gossamer forget` for peers that are gone for good"},
-    {STATUS_FULL, PROBLEM_CONFLICT, "at most 256 namespaces can have their own settings", NULL},
+    {STATUS_FULL, PROBLEM_CONFLICT, EDGE_TOO_MANY_SPACES, NULL},
     {0}};
 
 bool edge_space_refuse(struct edge_answer *answer, const struct result *result)

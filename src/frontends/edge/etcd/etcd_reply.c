@@ -32,9 +32,9 @@ static const struct {
                        "etcdserver: mvcc: database space exceeded: the disks are full"},
     [ETCD_QUOTA] = {429, CODE_EXHAUSTED,
                     "etcdserver: mvcc: database space exceeded: the namespace is at its quota"},
-    [ETCD_NO_NAMESPACE] = {429, CODE_EXHAUSTED,
-                           "the namespace for etcd clients cannot be created: at most 256 "
-                           "namespaces can have settings"},
+    [ETCD_NO_NAMESPACE] =
+        {429, CODE_EXHAUSTED,
+         "the namespace for etcd clients cannot be created: " EDGE_TOO_MANY_SPACES},
     [ETCD_OTHER_KEYS] = {412, CODE_PRECONDITION,
                          "the namespace for etcd clients holds other keys: delete them, or choose "
                          "another namespace with etcd.namespace"},

@@ -185,8 +185,7 @@ static enum resp_verdict config_quota_stored(struct resp_call *call, const struc
         return resp_fault(call, PROBLEM_CONFLICT,
                           "a database that keeps history cannot evict keys: set history=off first");
     if (result->status == STATUS_FULL)
-        return resp_fault(call, PROBLEM_CONFLICT,
-                          "at most 256 namespaces can have their own settings");
+        return resp_fault(call, PROBLEM_CONFLICT, EDGE_TOO_MANY_SPACES);
     edge_fault_of_result(call->fault, result);
     return RESP_FAULT;
 }

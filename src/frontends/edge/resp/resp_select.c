@@ -94,8 +94,7 @@ RESP_RENDER(resp_select)
         resp_args(call);
     if (result && result->status == STATUS_FULL)
         return resp_fault(call, PROBLEM_CONFLICT,
-                          "the database cannot be created: at most 256 namespaces can have their "
-                          "own settings");
+                          "the database cannot be created: " EDGE_TOO_MANY_SPACES);
     if (result && result->status != STATUS_OK && result->status != STATUS_PRECONDITION &&
         result->status != STATUS_CONFLICT)
         return resp_fault(call, PROBLEM_NOT_READY, "-LOADING the database cannot be opened yet: ",

@@ -36,8 +36,11 @@ static bool buckets_listed(struct flow *flow, const struct result *result)
 
 bool s3_list_buckets(struct s3_request *request)
 {
-    return s3_list_params(request, "max-buckets") &&
-           s3_run_op(request, buckets_listed, OP_SPACE_LIST, SLICE_NONE, SLICE_NONE);
+    if (!s3_list_params(request, "max-buckets"))
+        return false;
+    if (!s3_find(&request->params, "max-buckets"))
+        request->list.limit = UINT32_MAX; /* older clients know no pages of buckets */
+    return s3_run_op(request, buckets_listed, OP_SPACE_LIST, SLICE_NONE, SLICE_NONE);
 }
 
 /* --- CreateBucket */

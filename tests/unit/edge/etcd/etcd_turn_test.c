@@ -71,7 +71,7 @@ TEST_ANEW(test_the_limit_of_namespaces_is_named)
 {
     etcd.is_strong = false;
     etcd.refusal = STATUS_FULL;
-    assert_has(etcd_post(&etcd, "/v3/kv/put", "{\"key\":\"YQ==\"}"), "at most 256 namespaces");
+    assert_has(etcd_post(&etcd, "/v3/kv/put", "{\"key\":\"YQ==\"}"), "at most 5000 namespaces");
 }
 
 TEST_ANEW(test_retries_that_never_return_the_mark_are_not_a_full_table)

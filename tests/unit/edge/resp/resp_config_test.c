@@ -67,7 +67,7 @@ TEST(test_maxmemory_is_the_quota_of_the_database)
     assert_true(redis_ask(&client, "CONFIG SET slowlog-max-len 7 maxmemory-policy allkeys-lru"));
     assert_false(
         redis_reply(&client, &(struct result){.kind = OP_SPACE_PUT, .status = STATUS_FULL}));
-    assert_has(client_take(&client), "at most 256 namespaces");
+    assert_has(client_take(&client), "at most 5000 namespaces");
     assert_true(redis_ask(&client, "CONFIG GET maxmemory slowlog-max-len"));
     assert_false(
         redis_reply(&client, &(struct result){.kind = OP_SPACE_GET, .status = STATUS_MISSING}));
