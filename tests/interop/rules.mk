@@ -46,8 +46,10 @@ interop-python: $(BUILD)/gossamerd $(BUILD)/interop/python/done ## pandas and Sp
 		$(BUILD)/interop/python/bin/python tests/interop/python/dataframes.py
 
 .PHONY: interop-s3
-interop-s3: $(BUILD)/gossamerd $(BUILD)/interop/s3/done ## the AWS CLI, boto3, rclone, restic and s3cmd, while peers fail and join
-	@.ci/deps rclone restic s3cmd jq
+interop-s3: $(BUILD)/gossamerd $(BUILD)/interop/s3/done ## S3 programs and libraries with real peers; MC=the path of MinIO's client
+	@.ci/deps rclone restic s3cmd jq $(call unless_installed,npm,npm)
+	@npm install --silent --no-save --prefix $(BUILD)/interop/s3 \
+		$(addprefix @aws-sdk/,client-s3@3.1200.0 lib-storage@3.1193.0 s3-request-presigner@3.1184.0)
 	@BUILD=$(BUILD) PYTHONPATH=tests/clients $(BUILD)/interop/s3/bin/python -B tests/interop/s3/tools.py
 
 .PHONY: interop-acme
