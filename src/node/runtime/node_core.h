@@ -219,8 +219,6 @@ int32_t node_late_left(const struct node_late *late, uint32_t deadline_ms);
 
 /* A record as it travels. */
 struct message node_place_message(struct node *node, const struct place_record *record);
-/* Returns whether every peer of the placement list runs this release. */
-bool node_is_upgraded(const struct node *node);
 /* node_view_basis stands for the layout and who of its peers is there; never 0. */
 uint64_t node_view_basis(struct node *node, bool (*is_there)(struct node *node, uint64_t id8));
 /* How the placement list is made, for the list itself and for a copy to try things on. */

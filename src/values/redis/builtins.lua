@@ -29,6 +29,31 @@ end
 for i = 1, #ARGV, 2 do redis.call('SET', ARGV[i], ARGV[i + 1]) end
 return KEYS[1] == 'msetnx' and 1 or redis.status_reply('OK')
 
+--- msetex
+local keys, condition, expiry = tonumber(ARGV[1]:match('^[1-9]%d*$')), nil, {}
+if not keys or keys >= 2 ^ 31 then
+  return redis.error_reply('ERR invalid numkeys value or out of range')
+end
+local at, timed = 2 * keys + 2, {ex = true, px = true, exat = true, pxat = true}
+while at <= #ARGV do
+  local word = ARGV[at]:lower()
+  if (word == 'nx' or word == 'xx') and (condition or word) == word then condition = word
+  elseif word == 'keepttl' and (expiry[1] or word) == word then expiry = {word}
+  elseif timed[word] and (expiry[1] or word) == word then expiry, at = {word, ARGV[at + 1]}, at + 1
+  else break end
+  at = at + 1
+end
+if at ~= #ARGV + 1 then return redis.error_reply('ERR syntax error') end
+-- The condition of this SET is false, so it only validates the expiry.
+local flag = redis.call('EXISTS', ARGV[2]) == 1 and 'NX' or 'XX'
+local checked = redis.pcall('SET', ARGV[2], '', flag, unpack(expiry))
+if checked then return redis.error_reply((checked.err:gsub("'set'", "'msetex'"))) end
+for i = 2, condition and 2 * keys or 0, 2 do
+  if (redis.call('EXISTS', ARGV[i]) == 1) == (condition == 'nx') then return 0 end
+end
+for i = 2, 2 * keys, 2 do redis.call('SET', ARGV[i], ARGV[i + 1], unpack(expiry)) end
+return 1
+
 --- rename renamenx copy
 local from, to, takes = ARGV[1], ARGV[2], KEYS[1] ~= 'copy'
 local replaces = KEYS[1] == 'rename'

@@ -121,17 +121,7 @@ void redis_cmd_bitcount(struct redis_call *call)
     struct bit_part part;
     int64_t count = 0;
 
-    if (!redis_is(call, REDIS_STRING))
-        return;
-    if (call->value->type == REDIS_NONE) {
-        reply_number(call, 0);
-        return;
-    }
-    if (call->count == 3) {
-        reply_error(call, REPLY_SYNTAX);
-        return;
-    }
-    if (!bit_read_part(call, 2, &part))
+    if (!bit_read_part(call, 2, &part) || !redis_is(call, REDIS_STRING))
         return;
     while (part.from < part.to)
         if (part.from % 8 == 0 && part.to - part.from >= 8) {
@@ -156,14 +146,12 @@ void redis_cmd_bitpos(struct redis_call *call)
         reply_error(call, "ERR The bit argument must be 1 or 0.");
         return;
     }
-    if (!redis_is(call, REDIS_STRING))
+    if (!bit_read_part(call, 3, &part) || !redis_is(call, REDIS_STRING))
         return;
     if (call->value->type == REDIS_NONE) {
         reply_number(call, bit ? -1 : 0);
         return;
     }
-    if (!bit_read_part(call, 3, &part))
-        return;
     without = bit ? 0 : 255; /* a byte that has none */
     while (part.from < part.to)
         if (part.from % 8 == 0 && part.to - part.from >= 8 && text.data[part.from / 8] == without) {

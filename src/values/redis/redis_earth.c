@@ -90,6 +90,37 @@ double earth_distance(struct earth_place a, struct earth_place b)
            asin(sqrt(u * u + cos(RADIANS(a.latitude)) * cos(RADIANS(b.latitude)) * v * v));
 }
 
+struct earth_place earth_centroid(const struct earth_place *places, uint32_t count)
+{
+    double x = 0, y = 0, z = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        double latitude = RADIANS(places[i].latitude), longitude = RADIANS(places[i].longitude);
+
+        x += cos(latitude) * cos(longitude);
+        y += cos(latitude) * sin(longitude);
+        z += sin(latitude);
+    }
+    return (struct earth_place){DEGREES(atan2(y, x)), DEGREES(atan2(z, sqrt(x * x + y * y)))};
+}
+
+/* Applies the even-odd rule to a ray that runs east. Edges are straight lines in degrees. */
+static bool earth_is_in_polygon(const struct earth_shape *shape, struct earth_place place)
+{
+    unsigned crossings = 0;
+
+    for (uint32_t i = 0; i < shape->vertex_count; i++) {
+        struct earth_place a = shape->vertices[(i + 1) % shape->vertex_count];
+        struct earth_place b = shape->vertices[i];
+
+        if ((a.latitude > place.latitude) != (b.latitude > place.latitude))
+            crossings += place.longitude < a.longitude + (b.longitude - a.longitude) *
+                                                             (place.latitude - a.latitude) /
+                                                             (b.latitude - a.latitude);
+    }
+    return crossings % 2;
+}
+
 bool earth_holds(const struct earth_shape *shape, struct earth_place place, double *distance)
 {
     struct earth_place beside = {shape->center.longitude, place.latitude};
@@ -98,6 +129,8 @@ bool earth_holds(const struct earth_shape *shape, struct earth_place place, doub
                           earth_distance(place, beside) > shape->width / 2))
         return false;
     *distance = earth_distance(shape->center, place);
+    if (shape->vertex_count > 0)
+        return earth_is_in_polygon(shape, place);
     return shape->is_box || *distance <= shape->radius;
 }
 
@@ -117,6 +150,28 @@ static struct earth_box earth_box_of(const struct earth_shape *shape)
 
     return (struct earth_box){shape->center.longitude - aside, latitude - up,
                               shape->center.longitude + aside, latitude + up};
+}
+
+/* Sets the bounding box of a polygon, and returns the distance to its farthest corner. */
+static double earth_bound_polygon(const struct earth_shape *shape, struct earth_box *box)
+{
+    double radius = 0;
+
+    *box = (struct earth_box){INFINITY, INFINITY, -INFINITY, -INFINITY};
+    for (uint32_t i = 0; i < shape->vertex_count; i++) {
+        struct earth_place vertex = shape->vertices[i];
+
+        *box = (struct earth_box){
+            fmin(box->west, vertex.longitude), fmin(box->south, vertex.latitude),
+            fmax(box->east, vertex.longitude), fmax(box->north, vertex.latitude)};
+    }
+    for (unsigned i = 0; i < 4; i++) {
+        struct earth_place corner = {i & 1 ? box->west : box->east,
+                                     i & 2 ? box->south : box->north};
+
+        radius = fmax(radius, earth_distance(shape->center, corner));
+    }
+    return radius;
 }
 
 /* How small cells may be so that nine of them hold a circle. */
@@ -174,15 +229,20 @@ unsigned earth_cells(const struct earth_shape *shape, struct earth_cell cells[EA
             ? sqrt(shape->width / 2 * (shape->width / 2) + shape->height / 2 * (shape->height / 2))
             : shape->radius;
     struct earth_box box = earth_box_of(shape);
-    unsigned steps = earth_steps(radius, shape->center.latitude), count = 0;
+    bool is_polygon = shape->vertex_count > 0;
+    unsigned steps = earth_steps(is_polygon ? earth_bound_polygon(shape, &box) : radius,
+                                 shape->center.latitude),
+             count = 0;
     struct earth_spot spot = earth_spot_of(shape->center, EARTH_LATITUDE_MAX, steps);
 
     if (steps > 1 && !earth_covers(spot, &box))
         spot = earth_spot_of(shape->center, EARTH_LATITUDE_MAX, --steps);
+    while (is_polygon && steps > 1 && !earth_covers(earth_beside(spot, 0, 0), &box))
+        spot = earth_spot_of(shape->center, EARTH_LATITUDE_MAX, --steps);
     for (unsigned i = 0; i < EARTH_CELLS; i++) {
         struct earth_spot next = earth_beside(spot, around[i][0], around[i][1]);
         unsigned rest = 2 * (EARTH_STEPS - steps);
-        uint64_t number = earth_join(i == 0 ? &spot : &next);
+        uint64_t number = earth_join(i == 0 && !is_polygon ? &spot : &next);
         bool is_known = false;
 
         if (steps > 1 && earth_is_idle(spot, &box, around[i][0], around[i][1]))

@@ -14,11 +14,13 @@
 struct earth_place {
     double longitude, latitude; /* degrees */
 };
-/* What is looked for, around a place: within a radius, or in a box. Metres. */
+/* The area of a search: a circle or a box around the center, in metres, or a polygon. */
 struct earth_shape {
     struct earth_place center;
     bool is_box;
     double radius, width, height;
+    const struct earth_place *vertices; /* borrowed */
+    uint32_t vertex_count;              /* 0: it is no polygon */
 };
 /* Numbers from `from` on that are less than `to`. */
 struct earth_cell {
@@ -30,6 +32,8 @@ struct earth_cell {
 uint64_t earth_number(struct earth_place place, double latitude_max);
 struct earth_place earth_place_of(uint64_t number);
 double earth_distance(struct earth_place a, struct earth_place b);
+/* Returns the direction of the sum of the places' unit vectors. */
+struct earth_place earth_centroid(const struct earth_place *places, uint32_t count);
 /* earth_holds tells whether a place lies in a shape, and how far from its middle. */
 bool earth_holds(const struct earth_shape *shape, struct earth_place place, double *distance);
 /* earth_cells finds the cells that cover a shape, and returns how many: the middle one first. */

@@ -17,6 +17,7 @@ static const struct {
                      {"copy", KEY_EVENT_COPY_TO},
                      {"decr", KEY_EVENT_INCRBY},
                      {"decrby", KEY_EVENT_INCRBY},
+                     {"delifeq", KEY_EVENT_DEL},
                      {"expireat", KEY_EVENT_EXPIRE},
                      {"geoadd", KEY_EVENT_ZADD},
                      {"georadius", KEY_EVENT_GEORADIUSSTORE},
@@ -24,6 +25,7 @@ static const struct {
                      {"getdel", KEY_EVENT_DEL},
                      {"getex", KEY_EVENT_EXPIRE},
                      {"getset", KEY_EVENT_SET},
+                     {"hgetdel", KEY_EVENT_HDEL},
                      {"hmset", KEY_EVENT_HSET},
                      {"hsetnx", KEY_EVENT_HSET},
                      {"incr", KEY_EVENT_INCRBY},
@@ -113,8 +115,6 @@ void redis_event_run(struct redis_call *call, const char *name,
     if (call->side_event != event)
         redis_event_add(call, call->side_event);
     if (event == KEY_EVENT_SET) {
-        if (strstr(name, "setex") || event_has_option(call, 3, OPTIONS_TIME))
-            redis_event_add(call, KEY_EVENT_EXPIRE);
         if (value->type == REDIS_NONE)
             redis_event_add(call, KEY_EVENT_EXPIRED);
     } else if (existed && value->type == REDIS_NONE && event != KEY_EVENT_DEL &&

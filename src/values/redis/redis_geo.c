@@ -9,6 +9,7 @@
 
 #define NO_UNIT "ERR unsupported unit provided. please use M, KM, FT, MI"
 #define NO_MEMBER "ERR could not decode requested zset member"
+#define VERTICES_MAX 4096 /* of a polygon; each candidate is compared with all edges */
 
 /* --- arguments */
 
@@ -185,6 +186,7 @@ enum {
     GEO_BY_BOX = 512,
     GEO_KEPT = 1024,          /* what is found is to be stored */
     GEO_KEPT_DISTANCE = 2048, /* with distances as scores */
+    GEO_BY_POLYGON = 4096,
     GEO_FROM = GEO_FROM_MEMBER | GEO_FROM_PLACE,
     GEO_BY = GEO_BY_RADIUS | GEO_BY_BOX,
 };
@@ -265,6 +267,25 @@ static bool geo_read_place(struct redis_call *call, uint32_t at, struct geo_sear
     return geo_place(call, at, &search->shape.center);
 }
 
+static bool geo_read_polygon(struct redis_call *call, uint32_t at, struct geo_search *search)
+{
+    struct earth_place *vertices;
+    int64_t count;
+
+    if (!redis_integer(call->args[at], &count) || count > VERTICES_MAX)
+        return reply_refuse(call, "ERR invalid number of vertices: the limit is 4096");
+    if (count < 3 || count > (call->count - at - 1) / 2)
+        return reply_refuse(call, "ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+    vertices = redis_room(call, (size_t)count * sizeof *vertices);
+    for (uint32_t i = 0; i < count; i++)
+        if (!geo_place(call, at + 1 + 2 * i, &vertices[i]))
+            return false;
+    search->shape = (struct earth_shape){.center = earth_centroid(vertices, (uint32_t)count),
+                                         .vertices = vertices,
+                                         .vertex_count = (uint32_t)count};
+    return true;
+}
+
 /* Options; those of GEOSEARCH alone are barred by what another has said. */
 static const struct {
     const char *word;
@@ -280,10 +301,11 @@ static const struct {
     {"asc", GEO_UP, 0, 0, NULL},
     {"desc", GEO_DOWN, 0, 0, NULL},
     {"count", 0, 0, 1, geo_read_count},
-    {"frommember", 0, GEO_FROM_PLACE, 1, geo_read_member},
-    {"fromlonlat", 0, GEO_FROM_MEMBER, 2, geo_read_place},
-    {"byradius", 0, GEO_BY_BOX, 2, geo_read_radius},
-    {"bybox", 0, GEO_BY_RADIUS, 3, geo_read_box},
+    {"frommember", 0, GEO_FROM_PLACE | GEO_BY_POLYGON, 1, geo_read_member},
+    {"fromlonlat", 0, GEO_FROM_MEMBER | GEO_BY_POLYGON, 2, geo_read_place},
+    {"byradius", 0, GEO_BY_BOX | GEO_BY_POLYGON, 2, geo_read_radius},
+    {"bybox", 0, GEO_BY_RADIUS | GEO_BY_POLYGON, 3, geo_read_box},
+    {"bypolygon", GEO_BY_POLYGON, GEO_FROM | GEO_BY | GEO_BY_POLYGON, 1, geo_read_polygon},
 };
 
 /* Reads the option at an argument and returns how many arguments it has; 0: an error is replied. */
@@ -302,7 +324,8 @@ static uint32_t geo_option(struct redis_call *call, uint32_t at, struct geo_sear
         search->has |= GEO_OPTIONS[i].bit;
         if (GEO_OPTIONS[i].read && !GEO_OPTIONS[i].read(call, at + 1, search))
             return 0;
-        return 1 + GEO_OPTIONS[i].size;
+        return 1 + GEO_OPTIONS[i].size +
+               (GEO_OPTIONS[i].bit == GEO_BY_POLYGON ? 2 * search->shape.vertex_count : 0);
     }
     reply_error(call, REPLY_SYNTAX);
     return 0;
@@ -341,6 +364,7 @@ static void geo_look(struct redis_call *call, struct geo_search *search)
                                       .score = entry.score,
                                       .place = geo_score_place(entry.score)};
 
+            call->value->visits += search->shape.vertex_count;
             if (earth_holds(&search->shape, found.place, &found.distance))
                 geo_keep(call, search, &found);
             redis_seq_next(span.seq, &at);
@@ -442,10 +466,10 @@ static void geo_run(struct redis_call *call, struct geo_search *search, uint32_t
                                    "WITHHASH and WITHCOORD options"
                                  : "ERR GEOSEARCHSTORE is not compatible with WITHDIST, WITHHASH "
                                    "and WITHCOORD options");
-    else if (!(search->has & GEO_FROM))
+    else if (!(search->has & (GEO_FROM | GEO_BY_POLYGON)))
         geo_error(call, "ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for ");
-    else if (!(search->has & GEO_BY))
-        geo_error(call, "ERR exactly one of BYRADIUS and BYBOX can be specified for ");
+    else if (!(search->has & (GEO_BY | GEO_BY_POLYGON)))
+        geo_error(call, "ERR exactly one of BYRADIUS, BYBOX and BYPOLYGON can be specified for ");
     else if ((search->has & GEO_ANY) && search->count == 0)
         reply_error(call, "ERR the ANY argument requires COUNT argument");
     else

@@ -111,6 +111,36 @@ void redis_cmd_hdel(struct redis_call *call)
     redis_remove_named(call, REDIS_HASH);
 }
 
+bool hash_arg_fields(struct redis_call *call, uint32_t at, uint32_t width)
+{
+    int64_t count = 0;
+
+    if (at + 1 < call->count && !redis_word(call->args[at], "fields"))
+        return reply_refuse(call, REPLY_SYNTAX);
+    if (at + 1 < call->count && !redis_arg_integer(call, at + 1, &count))
+        return false;
+    return (count > 0 && count < call->count && at + 2 + count * width == call->count) ||
+           reply_refuse(call, "ERR numfields should be greater than 0 and match the provided "
+                              "number of fields");
+}
+
+void redis_cmd_hgetdel(struct redis_call *call)
+{
+    struct redis_parts hash;
+    struct redis_at at;
+    bool is_changed = false;
+
+    if (!hash_arg_fields(call, 2, 1) || !redis_open(call, REDIS_HASH, &hash))
+        return;
+    reply_list(call, call->count - 4);
+    for (uint32_t i = 4; i < call->count; i++) {
+        hash_tell(call, redis_seq_find(&hash.seqs[0], call->args[i], &at) ? &at.item : NULL);
+        is_changed |= redis_seq_drop(&hash.seqs[0], call->args[i]);
+    }
+    if (is_changed)
+        redis_close(call, &hash);
+}
+
 /* --- all of them */
 
 static void hash_tell_all(struct redis_call *call, bool has_fields, bool has_items)

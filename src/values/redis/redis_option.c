@@ -22,6 +22,7 @@ static const struct {
     {"incr", OPTION_INCR},
     {"withscores", OPTION_WITHSCORES},
     {"withvalues", OPTION_WITHVALUES},
+    {"ifeq", OPTION_IFEQ},
 };
 
 unsigned redis_option(struct slice text)

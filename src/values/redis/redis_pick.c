@@ -24,12 +24,21 @@ static bool pick_cursor(struct slice text, uint64_t *cursor)
     return text_decimal(text, cursor) || text.size == 0;
 }
 
-/* Reads MATCH and COUNT; false: an error is replied. */
-static bool pick_options(struct redis_call *call, struct slice *match, int64_t *count)
+/* Reads MATCH and COUNT, and NOVALUES or NOSCORES as `omits_items`. False: an error is replied. */
+static bool pick_options(struct redis_call *call, struct slice *match, int64_t *count,
+                         bool *omits_items)
 {
+    enum redis_type type = call->value->type;
+
     for (uint32_t i = 3; i < call->count; i += 2) {
         bool is_match = redis_word(call->args[i], "match");
 
+        if (type != REDIS_SET &&
+            redis_word(call->args[i], type == REDIS_HASH ? "novalues" : "noscores")) {
+            *omits_items = true;
+            i--; /* it has no argument */
+            continue;
+        }
         if (i + 1 == call->count || (!is_match && !redis_word(call->args[i], "count")))
             return reply_refuse(call, REPLY_SYNTAX);
         if (is_match) {
@@ -139,13 +148,15 @@ void redis_scan(struct redis_call *call, enum redis_type type,
     uint64_t cursor, count = 0, size = 0, covered;
     int64_t wanted = 10, looks = 0;
     uint8_t room[REDIS_NUMBER_ROOM];
+    bool omits_items = !tell;
     uint32_t end;
 
     if (!pick_cursor(call->args[2], &cursor)) {
         reply_error(call, "ERR invalid cursor");
         return;
     }
-    if (!redis_open(call, type, &parts) || (seq->count > 0 && !pick_options(call, &match, &wanted)))
+    if (!redis_open(call, type, &parts) ||
+        (seq->count > 0 && !pick_options(call, &match, &wanted, &omits_items)))
         return;
     from = pick_resume(seq, cursor);
     for (end = from.box;
@@ -165,13 +176,13 @@ void redis_scan(struct redis_call *call, enum redis_type type,
         count += glob_fits(&pattern, at.key);
     reply_list(call, 2);
     reply_bulk(call, redis_digits((int64_t)cursor, room));
-    reply_list(call, tell ? 2 * count : count);
+    reply_list(call, omits_items ? count : 2 * count);
     at = from;
     for (uint64_t i = 0; i < covered && redis_seq_read(seq, &at); i++, redis_seq_next(seq, &at)) {
         if (!glob_fits(&pattern, at.key))
             continue;
         reply_bulk(call, at.key);
-        if (tell)
+        if (!omits_items)
             tell(call, at.item);
     }
 }

@@ -231,6 +231,11 @@ void redis_scan(struct redis_call *call, enum redis_type type,
 void redis_lot(struct redis_call *call, enum redis_type type, unsigned with,
                void (*tell)(struct redis_call *call, struct slice item));
 
+/* --- redis_hash.c */
+/* Checks the arguments `FIELDS count ...`, which begin at index `at`, have `width` words for each
+ * field and end the command. False: an error is replied. */
+bool hash_arg_fields(struct redis_call *call, uint32_t at, uint32_t width);
+
 /* --- redis_set.c */
 /* redis_remove_named removes the members or fields that a command names, and replies their count.
  */
@@ -275,6 +280,7 @@ enum {
     OPTION_WITHSCORES = 8192,
     OPTION_WITHVALUES = 16384,
     OPTION_POSITIVE = 32768, /* to redis_when: only times from now on */
+    OPTION_IFEQ = 65536,
     OPTIONS_TIME = OPTION_EX | OPTION_PX | OPTION_EXAT | OPTION_PXAT,
 };
 /* redis_option returns the bit of a word, 0: it is none of these. */

@@ -266,6 +266,8 @@ void redis_cmd_xreadof(struct redis_call *call)
     }
     if (redis_word(word, "$"))
         range.from = stream.last;
+    else if (redis_word(word, "+")) /* the last entry, or the first one that is added */
+        range.from = stream_top(&stream) - (stream_top(&stream) > 0);
     else if (!stream_arg(call, call->count - 1, STREAM_STRICT, &range.from))
         return;
     range.most = count > 0 ? (uint64_t)count : 0;

@@ -67,37 +67,52 @@ static void string_store(struct redis_call *call, struct slice text, uint64_t wh
         redis_until(call, when);
 }
 
-static bool string_set_options(struct redis_call *call, unsigned *has, uint64_t *when)
+struct set_options {
+    unsigned has;
+    uint64_t when;
+    struct slice expected; /* of IFEQ */
+};
+
+static bool string_set_options(struct redis_call *call, struct set_options *options)
 {
+    const unsigned conditions = OPTION_NX | OPTION_XX | OPTION_IFEQ;
     unsigned kinds = 0;
 
     for (uint32_t i = 3; i < call->count; i++) {
         unsigned bit = redis_option(call->args[i]);
 
         kinds += (bit & (OPTIONS_TIME | OPTION_KEEPTTL)) != 0;
-        if (!(bit & (OPTION_NX | OPTION_XX | OPTION_GET | OPTION_KEEPTTL | OPTIONS_TIME)) ||
-            ((bit & OPTIONS_TIME) && i + 1 == call->count) || kinds > 1)
+        if (!(bit & (conditions | OPTION_GET | OPTION_KEEPTTL | OPTIONS_TIME)) ||
+            ((bit & (OPTIONS_TIME | OPTION_IFEQ)) && i + 1 == call->count) || kinds > 1 ||
+            (bit & options->has & OPTION_IFEQ))
             return reply_refuse(call, REPLY_SYNTAX);
-        if ((bit & OPTIONS_TIME) && !redis_when(call, ++i, bit | OPTION_POSITIVE, when))
+        if ((bit & OPTIONS_TIME) && !redis_when(call, ++i, bit | OPTION_POSITIVE, &options->when))
             return false;
-        *has |= bit;
+        if (bit & OPTION_IFEQ)
+            options->expected = call->args[++i];
+        options->has |= bit;
     }
-    if ((*has & OPTION_NX) && (*has & OPTION_XX))
-        return reply_refuse(call, REPLY_SYNTAX);
-    return true;
+    kinds = options->has & conditions;
+    return (kinds & (kinds - 1)) == 0 || reply_refuse(call, REPLY_SYNTAX);
+}
+
+static bool string_equals(const struct redis_call *call, struct slice text)
+{
+    return call->value->type == REDIS_STRING && slice_equal(call->value->body, text);
 }
 
 void redis_cmd_set(struct redis_call *call)
 {
     bool is_there = call->value->type != REDIS_NONE, is_barred;
-    uint64_t when = 0, before = call->value->expires;
-    unsigned has = 0;
+    uint64_t before = call->value->expires;
+    struct set_options options = {0};
 
-    if (!string_set_options(call, &has, &when) ||
-        ((has & OPTION_GET) && !redis_is(call, REDIS_STRING)))
+    if (!string_set_options(call, &options) ||
+        ((options.has & (OPTION_GET | OPTION_IFEQ)) && !redis_is(call, REDIS_STRING)))
         return;
-    is_barred = (has & (is_there ? OPTION_NX : OPTION_XX)) != 0;
-    if (has & OPTION_GET)
+    is_barred = (options.has & (is_there ? OPTION_NX : OPTION_XX)) ||
+                ((options.has & OPTION_IFEQ) && !string_equals(call, options.expected));
+    if (options.has & OPTION_GET)
         string_tell(call);
     else if (is_barred)
         reply_null(call);
@@ -105,9 +120,22 @@ void redis_cmd_set(struct redis_call *call)
         reply_text(call, "+OK\r\n");
     if (is_barred)
         return;
-    string_store(call, call->args[2], when);
-    if ((has & OPTION_KEEPTTL) && is_there)
+    string_store(call, call->args[2], options.when);
+    if ((options.has & OPTION_KEEPTTL) && is_there)
         call->value->expires = before;
+    if (options.has & OPTIONS_TIME)
+        call->side_event = KEY_EVENT_EXPIRE;
+}
+
+void redis_cmd_delifeq(struct redis_call *call)
+{
+    bool is_equal = string_equals(call, call->args[2]);
+
+    if (!redis_is(call, REDIS_STRING))
+        return;
+    reply_number(call, is_equal);
+    if (is_equal)
+        redis_drop(call);
 }
 
 static void string_set_for(struct redis_call *call, unsigned unit)
@@ -117,6 +145,7 @@ static void string_set_for(struct redis_call *call, unsigned unit)
     if (!redis_when(call, 2, unit | OPTION_POSITIVE, &when))
         return;
     string_store(call, call->args[3], when);
+    call->side_event = KEY_EVENT_EXPIRE;
     reply_text(call, "+OK\r\n");
 }
 

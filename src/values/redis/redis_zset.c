@@ -333,20 +333,29 @@ void redis_cmd_zcard(struct redis_call *call)
 
 static void zset_tell_rank(struct redis_call *call, bool is_reverse)
 {
+    bool has_score = call->count == 4;
     struct redis_parts zset;
     struct redis_at at;
     double score;
     uint64_t rank;
 
+    if (call->count > 4 || (has_score && !redis_word(call->args[3], "withscore"))) {
+        reply_error(call, REPLY_SYNTAX);
+        return;
+    }
     if (!zset_open(call, &zset))
         return;
     if (!zset_find(&zset, call->args[2], &score)) {
-        reply_null(call);
+        (has_score ? reply_no_list : reply_null)(call);
         return;
     }
     (void)redis_seq_find(&zset.seqs[1], zset_key(&zset, call->args[2], zset_order(score)), &at);
     rank = redis_seq_rank(&zset.seqs[1], &at);
+    if (has_score)
+        reply_list(call, 2);
     reply_number(call, (int64_t)(is_reverse ? zset.seqs[1].count - 1 - rank : rank));
+    if (has_score)
+        reply_double(call, score);
 }
 
 void redis_cmd_zrank(struct redis_call *call)

@@ -28,7 +28,7 @@ TEST(test_counting)
     SAYS("BITCOUNT b 1 -1 BYTE", ":22");
     SAYS("BITCOUNT b 5 30 BIT", ":17");
     SAYS("BITCOUNT b 3 1", ":0");
-    SAYS("BITCOUNT b 0", "-ERR syntax error");
+    SAYS("BITCOUNT b 0", ":26");
     SAYS("BITCOUNT b 0 1 x", "-ERR syntax error");
     SAYS("BITCOUNT b -1 -3 x", ":0");
 }
@@ -67,4 +67,13 @@ TEST(test_numbers_of_bits)
                                  "u64 is not supported but i64 is.");
     SAYS("BITFIELD b OVERFLOW x", "-ERR Invalid OVERFLOW type specified");
     SAYS("BITFIELD b GET u8", "-ERR syntax error");
+}
+
+TEST(test_bitcount_without_an_end)
+{
+    call_new();
+    SAYS("bitcount k x", "-ERR value is not an integer or out of range");
+    SAYS("set k foobar", "+OK");
+    SAYS("bitcount k 1", ":22");
+    SAYS("bitcount k -1", ":4");
 }

@@ -93,3 +93,10 @@ TEST(test_commands_have_the_events_of_redis)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         assert_string_equal(events_of(rows[i][0]), rows[i][1]);
 }
+
+TEST(test_events_of_conditional_commands)
+{
+    assert_string_equal(events_of("set k ex;set k b ifeq ex;set k c ifeq b px 9;delifeq k c"),
+                        "set set set expire del");
+    assert_string_equal(events_of("hset k f 1;hgetdel k fields 1 f"), "hset hdel del");
+}

@@ -50,3 +50,16 @@ TEST(test_older_words)
     call_new();
     SAYS("GEORADIUSBYMEMBER g Catania 100 km", "*0");
 }
+
+TEST(test_polygons)
+{
+    sicily();
+    SAYS("GEOSEARCH g BYPOLYGON 3 13 38 14 38 13.3 38.5", "*1 $7 Palermo");
+    /* Palermo lies in the notch of this one. */
+    SAYS("GEOSEARCH g BYPOLYGON 5 13 38.3 13.36 37.9 13.8 38.3 15.5 37.4 13 37", "*1 $7 Catania");
+    SAYS("GEOSEARCH g BYPOLYGON 4 -179 37 179 37 179 38.2 -179 38.2 ASC",
+         "*2 $7 Palermo $7 Catania");
+    SAYS("GEOSEARCH g BYPOLYGON 3 13 38 14 38",
+         "-ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+    SAYS("GEOSEARCH g BYPOLYGON 3 13 38 14 38 13.3 38.5 FROMLONLAT 1 2", "-ERR syntax error");
+}

@@ -50,3 +50,16 @@ TEST(test_some_of_them)
     call_protocol(3);
     SAYS("hgetall k", "%2 $1 a $1 1 $1 b $1 2");
 }
+
+TEST(test_hgetdel_and_novalues)
+{
+    call_new();
+    SAYS("hset k a 1 b 2", ":2");
+    SAYS("hscan k 0 novalues match *", "*2 $1 0 *2 $1 a $1 b");
+    SAYS("hscan k 0 match novalues", "*2 $1 0 *0");
+    SAYS("hscan k 0 noscores", "-ERR syntax error");
+    assert_non_null(strstr(call("hgetdel k fields 2 a"), "-ERR numfields"));
+    SAYS("hgetdel k fields 3 a x a", "*3 $1 1 $-1 $-1");
+    SAYS("hgetdel k fields 1 b", "*1 $1 2");
+    SAYS("exists k", ":0");
+}

@@ -91,3 +91,14 @@ TEST(test_setid)
     SAYS("XADD s * a 1",
          "-ERR The stream has exhausted the last possible ID, unable to add more items");
 }
+
+TEST(test_plus_reads_the_last_entry)
+{
+    call_new();
+    SAYS("xreadof k +", "*-1");
+    SAYS("xadd k 1-0 a 1", "$3 1-0");
+    SAYS("xadd k 2-0 b 2", "$3 2-0");
+    SAYS("xreadof k count 5 +", "*1 *2 $1 k *1 *2 $3 2-0 *2 $1 b $1 2");
+    SAYS("xdel k 2-0", ":1");
+    SAYS("xreadof k +", "*1 *2 $1 k *1 *2 $3 1-0 *2 $1 a $1 1");
+}

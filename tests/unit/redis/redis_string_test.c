@@ -120,3 +120,26 @@ TEST(test_storing)
 
     ROWS(rows);
 }
+
+TEST(test_ifeq_and_delifeq_compare_the_value)
+{
+    call_new();
+    SAYS("set k a ifeq ''", "$-1");
+    SAYS("delifeq k ''", ":0");
+    SAYS("set k a px 500", "+OK");
+    SAYS("set k b ifeq x", "$-1");
+    SAYS("set k b ifeq x get", "$1 a");
+    SAYS("set k b ifeq a keepttl get", "$1 a");
+    SAYS("pttl k", ":500");
+    SAYS("set k nx ifeq b", "+OK");
+    SAYS("set k c ifeq nx ex 7", "+OK");
+    SAYS("ttl k", ":7");
+    SAYS("set k d ifeq c xx", "-ERR syntax error");
+    SAYS("set k d ifeq c ifeq c", "-ERR syntax error");
+    SAYS("set k d ifeq", "-ERR syntax error");
+    SAYS("delifeq k d", ":0");
+    SAYS("delifeq k c", ":1");
+    SAYS("sadd k m", ":1");
+    assert_non_null(strstr(call("set k a ifeq m"), "-WRONGTYPE"));
+    assert_non_null(strstr(call("delifeq k m"), "-WRONGTYPE"));
+}

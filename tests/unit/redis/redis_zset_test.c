@@ -124,3 +124,14 @@ TEST(test_restore)
         copy[i] ^= 9;
     }
 }
+
+TEST(test_withscore_and_noscores)
+{
+    call_new();
+    SAYS("zadd k 1.5 a 2 b", ":2");
+    SAYS("zrank k a withscore", "*2 :0 $3 1.5");
+    SAYS("zrevrank k a withscore", "*2 :1 $3 1.5");
+    SAYS("zrank k x withscore", "*-1");
+    SAYS("zrank k a withscores", "-ERR syntax error");
+    SAYS("zscan k 0 noscores", "*2 $1 0 *2 $1 a $1 b");
+}

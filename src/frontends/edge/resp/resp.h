@@ -525,6 +525,9 @@ bool resp_is_field(struct slice path, struct slice *field);
  * the key carries this command out. */
 bool resp_is_ordered(const struct resp_call *call);
 bool resp_is_edit(const struct resp_call *call);
+/* Returns whether a command is a write that needs upgraded peers, and sets call->fault if some are
+ * not. An older replica would skip it when it applies a transaction that a newer one has begun. */
+bool resp_awaits_upgrade(struct resp_call *call);
 /* resp_edit_name is what a command about several keys asks of each: GET for MGET. */
 const char *resp_edit_name(const struct resp_command *command);
 /* resp_edit_ask makes call->op of steps for its key. */

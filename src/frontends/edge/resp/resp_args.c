@@ -189,6 +189,10 @@ bool resp_options(struct resp_call *call, uint32_t from, unsigned allowed,
                !((allowed & OPTIONS[row].bit) && resp_is_word(call->args[i], OPTIONS[row].word)))
             row++;
         others = row < OPTION_ROWS ? OPTIONS[row].excludes & ~(unsigned)OPTIONS[row].bit : 0;
+        if (call->command->build == resp_set && resp_is_word(call->args[i], "ifeq"))
+            return edge_refuse(call->fault, PROBLEM_NOT_IMPLEMENTED,
+                               "IFEQ needs a string of less than 8 MiB in a namespace with "
+                               "conflict=strong");
         if (row == OPTION_ROWS || (options->has & others) ||
             (OPTIONS[row].argument && ++i == call->count))
             return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "syntax error");
@@ -282,8 +286,8 @@ bool resp_may_grow(const struct resp_command *command, const struct slice *args)
     static const char names[] =
         " append bitfield bitop blmove brpoplpush copy decr decrby geoadd georadius "
         "georadiusbymember geosearchstore getset hincrby hincrbyfloat hmset hset hsetnx incr "
-        "incrby "
-        "incrbyfloat linsert lmove lpush lpushx lset mset msetnx pfadd pfmerge psetex restore "
+        "incrby incrbyfloat linsert lmove lpush lpushx lset mset msetex msetnx pfadd pfmerge "
+        "psetex restore "
         "rpoplpush rpush rpushx sadd sdiffstore set setbit setex setnx setrange sinterstore sort "
         "sunionstore xadd xsetid zadd zdiffstore zincrby zinterstore zrangestore zunionstore ";
     size_t size = strlen(command->name);

@@ -133,14 +133,19 @@ RESP_RENDER(resp_memory)
 }
 
 /* --- WAIT replicas ms returns at once, with the number of replicas that every acknowledged write
- * has reached. One of them counts as the master. */
+ * has reached. One of them counts as the master. They all have it on disk, so WAITAOF local
+ * replicas ms returns the same number, after a 1 for that master. */
 
 RESP_BUILD(resp_replicas_build)
 {
     int64_t number;
 
-    if (!resp_number(call, call->args[1], &number) || !resp_number(call, call->args[2], &number))
-        return RESP_FAULT;
+    for (uint32_t i = 1; i < call->count; i++) {
+        if (!resp_number(call, call->args[i], &number))
+            return RESP_FAULT;
+        if (call->command->arity == 4 && (number < 0 || (i == 1 && number > 1)))
+            return resp_fault(call, PROBLEM_BAD_REQUEST, "value is out of range");
+    }
     call->op->kind = OP_SPACE_GET;
     if (call->slot->resp.step > 0) /* nothing is set for its own */
         call->op->ns = slice_text("_default");
@@ -158,6 +163,8 @@ RESP_RENDER(resp_replicas)
         return resp_refused(call, result);
     space = &result->spaces.items[0].full;
     is_single = space->consistency == CONSISTENCY_ONE && space->conflict != CONFLICT_STRONG;
+    if (call->command->arity == 4)
+        EDGE_PUT(call->out, "*2\r\n:1\r\n");
     return resp_reply_number(call, is_single ? 0 : space->replicas / 2);
 }
 

@@ -146,7 +146,7 @@ bool resp_script_may_call(struct resp_call *here, struct resp_run *run, bool is_
     const struct resp_command *command = here->command;
     const char *error = NULL;
 
-    if (!resp_may_in_script(here))
+    if (!resp_may_in_script(here) || (command && resp_awaits_upgrade(here)))
         return false;
     if (!command)
         error = redis_key_at(here->args[0]) ? NULL : "Unknown Redis command called from script";

@@ -115,12 +115,13 @@ static struct table_keys table_keys_of(const struct resp_command *command)
 /* The commands with further keys, whose positions depend on the arguments. */
 static const struct table_movable {
     const char *names;
-    enum { KEYS_COUNTED, KEYS_STREAMS, KEYS_STORE } kind;
+    enum { KEYS_COUNTED, KEYS_PAIRED, KEYS_STREAMS, KEYS_STORE } kind;
     uint32_t at; /* the argument that counts the keys, or the first one that can be a keyword */
 } TABLE_MOVABLE[] = {
     {" lmpop sintercard zdiff zinter zintercard zmpop zunion ", KEYS_COUNTED, 1},
     {" blmpop bzmpop eval eval_ro evalsha evalsha_ro zdiffstore zinterstore zunionstore ",
      KEYS_COUNTED, 2},
+    {" msetex ", KEYS_PAIRED, 1},
     {" xread ", KEYS_STREAMS, 1},
     {" xreadgroup ", KEYS_STREAMS, 4},
     {" sort sort_ro ", KEYS_STORE, 2},
@@ -142,9 +143,11 @@ static int64_t table_find_movable(const struct table_movable *movable, const str
     int64_t keys = 0;
 
     *first = movable->at + 1;
-    if (movable->kind == KEYS_COUNTED)
-        return resp_integer(args[movable->at], &keys) && keys >= 0 && keys <= count - *first ? keys
-                                                                                             : -1;
+    if (movable->kind <= KEYS_PAIRED)
+        return resp_integer(args[movable->at], &keys) && keys >= 0 &&
+                       keys <= (count - *first) / (movable->kind == KEYS_PAIRED ? 2 : 1)
+                   ? keys
+                   : -1;
     for (uint32_t i = movable->at; i + 1 < count; i++) {
         if (movable->kind == KEYS_STREAMS && resp_is_word(args[i], "streams")) {
             *first = i + 1;
@@ -200,7 +203,7 @@ static enum resp_verdict table_get_keys(struct resp_call *call)
     for (int i = 0; i < fixed; i++)
         resp_put_bulk(call->out, args[keys.first + i * keys.step]);
     for (int64_t i = 0; i < more; i++)
-        resp_put_bulk(call->out, args[first + i]);
+        resp_put_bulk(call->out, args[first + i * (movable->kind == KEYS_PAIRED ? 2 : 1)]);
     return RESP_DONE;
 }
 

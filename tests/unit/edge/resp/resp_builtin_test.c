@@ -119,3 +119,43 @@ TEST(test_no_list_is_not_no_string)
 
     assert_replies(rows);
 }
+
+TEST(test_msetex_sets_all_keys_or_none)
+{
+    for (int is_together = 0; is_together < 2; is_together++) {
+        struct owner *owner = is_together ? owner_open_together() : owner_open();
+
+        owner_says(owner, "MSETEX 2 a 1 b 2 EX 50 NX", ":1\r\n");
+        owner_says(owner, "MSETEX 2 c 3 b 4 NX", ":0\r\n");
+        owner_says(owner, "MSETEX 2 b 4 c 3 XX", ":0\r\n");
+        owner_says(owner, "MSETEX 1 b 5 XX KEEPTTL", ":1\r\n");
+        owner_says(owner, "MSETEX 1 a 6 NX EX 0",
+                   "-ERR invalid expire time in 'msetex' command\r\n");
+        owner_says(owner, "MSETEX 2 a 6", "-ERR syntax error\r\n");
+        owner_says(owner, "MSETEX 1 a 6 EX", "-ERR syntax error\r\n");
+        owner_says(owner, "MGET a b c", "*3\r\n$1\r\n1\r\n$1\r\n5\r\n$-1\r\n");
+        owner_says(owner, "TTL b", ":50\r\n");
+        owner_says(owner, "COMMAND GETKEYS MSETEX 2 a 1 b 2 NX", "*2\r\n$1\r\na\r\n$1\r\nb\r\n");
+        owner_close(owner);
+    }
+}
+
+static bool is_never_upgraded(void *context)
+{
+    (void)context;
+    return false;
+}
+
+TEST(test_new_writes_wait_for_the_upgrade)
+{
+    struct owner *owner = owner_open();
+
+    owner->client.edge->config.upgraded = is_never_upgraded;
+    owner_says(owner, "SET a ifeq", "+OK\r\n");
+    assert_has(owner_ask(owner, "SET a 2 IFEQ ifeq"), "until all peers are upgraded");
+    assert_has(owner_ask_all(owner, "MULTI;DELIFEQ a ifeq;EXEC"), "-EXECABORT");
+    assert_has(owner_ask(owner, "EVAL return~redis.call('delifeq',KEYS[1],'ifeq') 2 a b"),
+               "until all peers are upgraded");
+    owner_says(owner, "GET a", "$4\r\nifeq\r\n");
+    owner_close(owner);
+}
