@@ -1,4 +1,4 @@
-/* builtins.S: embeds builtins.lua, for redis_builtin.c. */
+/* builtins.S: embeds builtins.lua, for redis_cache.c. */
     .section .rodata
     .global redis_builtins, redis_builtins_end
     .hidden redis_builtins, redis_builtins_end

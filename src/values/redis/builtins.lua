@@ -1,4 +1,4 @@
--- Commands about several keys, made of those about one (redis_builtin.c). KEYS[1] is the command's
+-- Commands about several keys, made of those about one (redis_cache.c). KEYS[1] is the command's
 -- name in lower case, KEYS[2] the version of the protocol, ARGV its arguments. All of it happens at
 -- one moment; after an error nothing of it does. redis.tell is redis.call, and then the end: the
 -- client gets the reply as it is; redis.list(n) wants n of them. nil is "no list", false "no

@@ -804,8 +804,6 @@ const char *resp_type_text(unsigned type);
  * `key` is from resp_first_key. */
 bool resp_is_redirected(struct resp_call *call, uint32_t key);
 
-/* resp_acl.c */
-resp_renderer resp_acl;
 /* resp_around.c */
 resp_builder resp_any_build, resp_memory_build, resp_replicas_build, resp_transfer;
 resp_renderer resp_any, resp_memory, resp_replicas, resp_transferred, resp_apart;
@@ -857,7 +855,7 @@ resp_renderer resp_slowlog, resp_latency, resp_monitor;
 resp_builder resp_xread;
 resp_renderer resp_xreaded;
 /* resp_table.c */
-resp_renderer resp_commands;
+resp_renderer resp_commands, resp_acl;
 /* resp_topology.c */
 resp_builder resp_sentinel_build, resp_cluster_build;
 resp_renderer resp_sentinel, resp_role, resp_cluster;
