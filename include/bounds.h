@@ -151,12 +151,16 @@
 #define RESP_SCRIPT_STEPS 10000000u    /* instructions of one: 100 ms */
 #define RESP_SCRIPT_TEXTS (8u << 20)   /* bytes of those that are kept in Lua's own form */
 #define RESP_SCRIPT_MEMORY (64u << 20) /* bytes */
-#define RESP_SLOW_MAX 128u             /* commands that SLOWLOG has, as there */
-#define RESP_SLOW_US 10000u            /* what they took at least, likewise */
-#define RESP_CURSORS_MAX 256u          /* of SCAN that a peer remembers; each costs a key */
-#define EDGE_PIPELINE_MAX 128          /* requests of one connection in work */
-#define EDGE_INPUT_SLACK (256u << 10)  /* bytes read ahead of the request in work: four reads */
-#define EDGE_OUTPUT_HIGH (1u << 20)    /* unsent bytes above which no further request is taken */
+#define RESP_FUNCTIONS_SIZE                                                                        \
+    (1u << 20)                        /* bytes of an application's libraries, which are one key    \
+                                       */
+#define RESP_FUNCTION_CACHES 32u      /* applications whose libraries a peer caches */
+#define RESP_SLOW_MAX 128u            /* commands that SLOWLOG has, as there */
+#define RESP_SLOW_US 10000u           /* what they took at least, likewise */
+#define RESP_CURSORS_MAX 256u         /* of SCAN that a peer remembers; each costs a key */
+#define EDGE_PIPELINE_MAX 128         /* requests of one connection in work */
+#define EDGE_INPUT_SLACK (256u << 10) /* bytes read ahead of the request in work: four reads */
+#define EDGE_OUTPUT_HIGH (1u << 20)   /* unsent bytes above which no further request is taken */
 #define EDGE_REPLY_MAX                                                                             \
     (64u << 20)                      /* one reply: an object of 16 MiB as base64 in JSON, and room \
                                       */

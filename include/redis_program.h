@@ -34,6 +34,9 @@ enum program_kind {
     /* `text` is a blocking pop or move. It is declined unless it gets an element at once, without
      * overtaking a waiting client. */
     PROGRAM_TAKE = 8,
+    /* Like PROGRAM_EVAL, but the script is a library, and the first argument names its function. */
+    PROGRAM_FCALL = 9,
+    PROGRAM_FCALL_RO = 10,
 
     /* The records of a reply. Each command that has run has one REPLY or PUBLISH. */
 

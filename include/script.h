@@ -59,6 +59,13 @@ struct script_limits {
     size_t memory;
 };
 
+/* The flags of a function in a library. Their bits are stored, in the order of these names. */
+#define SCRIPT_FLAG_NAMES                                                                          \
+    "no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"
+#define SCRIPT_NO_WRITES 1u
+#define SCRIPT_ALLOW_OOM 2u
+#define SCRIPT_NAME_MAX 255u /* bytes of the name of a library or function */
+
 /* A code cache. Any number of scripts can share one. */
 struct script_code_cache;
 /* Creates a code cache that keeps at most `max` bytes of bytecode and script text. The initialized
@@ -79,6 +86,13 @@ struct script_input {
     struct slice text;               /* This is the Lua source code. */
     const struct slice *keys, *args; /* These become the Lua arrays KEYS and ARGV. */
     uint32_t key_count, arg_count;
+    /* The text is a library, as for FUNCTION LOAD. The script runs its top level, and then calls
+     * the registered `function` with the keys and arguments. If `function` is empty, the reply is
+     * instead an error or this description, in which a name is size u16 | bytes:
+     *   library name | functions x (name | flags u8 | is described u8 | size u32 | description) */
+    bool is_library;
+    struct slice function;
+    bool allows_oom;   /* The function has that flag. Only the caller uses this field. */
     uint64_t seed;     /* This seeds math.random. */
     uint64_t wall_ms;  /* os.clock starts at this time and advances with the instruction count. */
     bool is_read_only; /* The client used EVAL_RO or EVALSHA_RO; see script_is_read_only. */

@@ -83,6 +83,9 @@ uint8_t txn_record_replicas(struct slice ns);
 #define AUDIT_NAMESPACE "_audit"
 /* Holds loaded Redis scripts and SCAN cursors. It is not backed up, listed or counted either. */
 #define RESP_NAMESPACE "_resp"
+/* Holds the Redis functions of an application in the key "@NAME", and all others in "@". It is
+ * strong, and is backed up. */
+#define FUNCTIONS_NAMESPACE "_functions"
 /* The media type of the key of a large file, whose value is not the content. */
 #define FILE_MANIFEST_TYPE "application/vnd.gossamer.manifest"
 /* The keys of a bucket that begin with this are not files. It is the row name of "\0files/". */

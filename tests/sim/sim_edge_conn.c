@@ -137,6 +137,7 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
                                      .value_max = VALUE_SIZE_DEFAULT,
                                      .tokens = node_tokens(peer->node),
                                      .catalog = node_catalog(peer->node),
+                                     .flushes = node_script_flushes(peer->node),
                                      .id8 = id_prefix(&peer->identity.id),
                                      .pipeline_max = PIPELINE_MAX,
                                      .ordered = conn_is_ordered,
@@ -162,7 +163,6 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
             config.full = conn_is_out_of_quota;
             config.quota = conn_quota;
             config.distance = conn_distance;
-            config.flushes = node_script_flushes(peer->node);
             config.origins = &origin;
             config.origin_count = 1;
         }

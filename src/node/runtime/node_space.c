@@ -103,6 +103,7 @@ bool node_space_is_strong(const struct node *node, struct slice ns, struct slice
     return node->classes != 0 && !(key.size > 0 && memchr(key.data, 0, key.size)) &&
            (place_spaces_is_strong(node->spaces, ns) || txn_is_record(ns) ||
             slice_equal(ns, slice_text(FILES_NAMESPACE)) ||
+            slice_equal(ns, slice_text(FUNCTIONS_NAMESPACE)) ||
             slice_equal(ns, slice_text(SESSIONS_NAMESPACE)));
 }
 

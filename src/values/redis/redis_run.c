@@ -13,9 +13,14 @@
 #define WRITE_REPLY_SIZE (32u << 10)
 #define READ_REPLY_SIZE (1u << 20)
 
+static bool run_is_function(enum program_kind kind)
+{
+    return kind == PROGRAM_FCALL || kind == PROGRAM_FCALL_RO;
+}
+
 static bool run_is_script(enum program_kind kind)
 {
-    return kind == PROGRAM_EVAL || kind == PROGRAM_EVAL_RO;
+    return kind == PROGRAM_EVAL || kind == PROGRAM_EVAL_RO || run_is_function(kind);
 }
 
 static bool run_is_command(enum program_kind kind)
@@ -35,9 +40,9 @@ static bool run_decode(const struct redis_run *run, const struct program_record 
                               .count = decoded.count,
                               .is_resp3 = run->flags & PROGRAM_RESP3,
                               .is_taking = record->kind == PROGRAM_TAKE};
-    return call->count > 0 &&
-           (!run_is_script(record->kind) ||
-            (call->args[0].size == PROGRAM_SHA_SIZE && record->number < call->count));
+    return call->count > 0 && (!run_is_script(record->kind) ||
+                               (call->args[0].size == PROGRAM_SHA_SIZE &&
+                                record->number < call->count - run_is_function(record->kind)));
 }
 
 /* Validates the records, learns the sources and announces the keys. */
@@ -59,7 +64,7 @@ static enum status run_prepare(struct redis_run *run, struct reader in)
             run_expect(run, call.args, call.count);
         else
             for (uint32_t i = 1; i <= record.number; i++)
-                run_expect_key(run, call.args[i]);
+                run_expect_key(run, call.args[i + run_is_function(record.kind)]);
     }
     return in.is_bad ? STATUS_BAD : STATUS_OK;
 }
@@ -116,7 +121,9 @@ static bool run_watch(struct redis_run *run, const struct program_record *watch,
 
 static bool run_record(struct redis_run *run, const struct program_record *record, bool is_block)
 {
-    struct script_input input = {.is_read_only = record->kind == PROGRAM_EVAL_RO};
+    struct script_input input = {.is_read_only = record->kind == PROGRAM_EVAL_RO ||
+                                                 record->kind == PROGRAM_FCALL_RO,
+                                 .is_library = run_is_function(record->kind)};
     struct run_call call;
     struct slice reply, name;
 
@@ -126,10 +133,11 @@ static bool run_record(struct redis_run *run, const struct program_record *recor
     if (!run_is_script(record->kind))
         return run_command(run, &call, &reply) && program_put(run->out, PROGRAM_REPLY, 0, reply);
     input.is_resp3 = call.is_resp3;
-    input.keys = call.args + 1;
+    input.function = input.is_library ? call.args[1] : SLICE_NONE;
+    input.keys = call.args + 1 + input.is_library;
     input.key_count = (uint32_t)record->number;
     input.args = input.keys + input.key_count;
-    input.arg_count = call.count - 1 - input.key_count;
+    input.arg_count = call.count - 1 - input.is_library - input.key_count;
     for (uint32_t i = 0; i < input.key_count; i++)
         if (!run_name(run, input.keys[i], &name))
             return false;

@@ -115,7 +115,9 @@ void script_live(struct script *script)
     if (!is_sound)
         script->reply = slice_of(script->said.data, script->said.size);
     script_wait(script, SCRIPT_CALLING);
-    if (is_sound)
+    if (is_sound && script->is_library)
+        script_library_run(script);
+    else if (is_sound)
         life_run(script);
     script->reply = slice_of(script->said.data, script->said.size);
     for (;;)
@@ -146,6 +148,8 @@ struct script *script_new(const struct script_input *input, const struct script_
     script->is_read_only = input->is_read_only;
     script->is_resp3 = input->is_resp3;
     script->is_ours = input->is_builtin;
+    script->is_library = input->is_library;
+    script->is_describing = input->is_library && input->function.size == 0;
     script->execute = input->execute;
     script->context = input->context;
     script_stack_enter(&script->stack);

@@ -356,6 +356,21 @@ static void open_library(lua_State *lua, const struct open_library *library)
             open_replace(lua, &ROWS[i]);
 }
 
+static int open_refuse(lua_State *lua)
+{
+    return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'",
+                      lua_isstring(lua, 2) ? lua_tostring(lua, 2) : luaL_typename(lua, 2));
+}
+
+void script_seal(lua_State *lua)
+{
+    lua_createtable(lua, 0, 1);
+    lua_pushcfunction(lua, open_refuse);
+    lua_setfield(lua, -2, "__index");
+    lua_setmetatable(lua, -2);
+    open_protect(lua, true);
+}
+
 /* A global that is not there, or not yet. */
 static int open_missing(lua_State *lua)
 {
@@ -365,8 +380,7 @@ static int open_missing(lua_State *lua)
     while (i < LIBRARY_COUNT && (!LIBRARIES[i].is_late || strcmp(LIBRARIES[i].name, name) != 0))
         i++;
     if (i == LIBRARY_COUNT)
-        return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'",
-                          lua_isstring(lua, 2) ? lua_tostring(lua, 2) : luaL_typename(lua, 2));
+        return open_refuse(lua);
     lua_getmetatable(lua, LUA_GLOBALSINDEX);
     lua_pushnil(lua);
     lua_setmetatable(lua, LUA_GLOBALSINDEX);
@@ -385,14 +399,24 @@ static int open_panic(lua_State *lua)
     script_stop(script_of(lua), 0, "errors at once");
 }
 
-static void open_list(lua_State *lua, const char *name, const struct slice *items, uint32_t count)
+static void open_list(lua_State *lua, const struct slice *items, uint32_t count)
 {
     lua_createtable(lua, (int)count, 0);
     for (uint32_t i = 0; i < count; i++) {
         lua_pushlstring(lua, (const char *)items[i].data, items[i].size);
         lua_rawseti(lua, -2, (int)i + 1);
     }
-    lua_setglobal(lua, name);
+}
+
+/* Pushes the name that script_library_run expects. Errors name the function in place of a hash. */
+static void open_function(struct script *script)
+{
+    struct slice text = script->input->text, name = script->input->function;
+
+    if (script->is_describing)
+        (void)script_library_header(script, &text, &name);
+    lua_pushlstring(script->lua, (const char *)name.data, name.size);
+    (void)snprintf(script->name, sizeof script->name, "%.40s", lua_tostring(script->lua, -1));
 }
 
 static void open_guard_globals(lua_State *lua)
@@ -458,8 +482,14 @@ bool script_open(struct script *script)
     if (script->is_ours)
         script_open_ours(script->lua);
     open_seed(script, input->seed);
-    open_list(script->lua, "KEYS", input->keys, input->key_count);
-    open_list(script->lua, "ARGV", input->args, input->arg_count);
+    if (script->is_library)
+        open_function(script);
+    open_list(script->lua, input->keys, input->key_count);
+    if (!script->is_library)
+        lua_setglobal(script->lua, "KEYS");
+    open_list(script->lua, input->args, input->arg_count);
+    if (!script->is_library)
+        lua_setglobal(script->lua, "ARGV");
     open_guard_globals(script->lua);
     return true;
 }

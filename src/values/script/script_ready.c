@@ -15,6 +15,7 @@ struct ready_machine {
     size_t size, text_size;
     uint64_t used_at;                 /* script_ready.uses */
     bool was_read_only, is_read_only; /* as the client specifies, and as the text does */
+    bool is_library;
     char name[2 * SHA1_SIZE + 1];
     struct script_memory memory;
     struct script_json json;
@@ -107,6 +108,7 @@ static struct ready_machine *ready_find(const struct script *script, struct slic
 
     for (struct ready_machine *at = oldest; at < machines + (text.size > 0 ? MACHINES : 1); at++) {
         *is_found = at->copy && at->was_read_only == script->input->is_read_only &&
+                    (text.size == 0 || at->is_library == script->is_library) &&
                     slice_equal(text, slice_of(at->copy + at->size, at->text_size));
         if (*is_found)
             return at;
@@ -164,6 +166,7 @@ void script_ready_keep(struct script *script, struct slice text)
                                       .used_at = ++script->ready->uses,
                                       .was_read_only = script->input->is_read_only,
                                       .is_read_only = script->is_read_only,
+                                      .is_library = script->is_library,
                                       .memory = *memory,
                                       .json = script->json,
                                       .lua = script->lua,

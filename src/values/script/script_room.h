@@ -62,6 +62,9 @@ struct script {
     bool is_read_only;
     bool is_resp3; /* the client's protocol */
     bool is_ours;
+    bool is_library;    /* script_input */
+    bool is_loading;    /* the top level of that library is running */
+    bool is_describing; /* and no function is called afterwards */
     bool is_call_resp3; /* the script's */
     uint32_t left;      /* replies that redis.list still wants */
     struct script_stack stack;
@@ -216,6 +219,24 @@ bool script_load(lua_State *lua, struct slice text, const char *name);
 /* script_compile pushes the function that the script is; false: its reply says why there is none
  * (script_first.c). */
 bool script_compile(struct script *script);
+
+/* Parses the first line of a library, and removes it from `text`. False: the reply is an error. */
+bool script_library_header(struct script *script, struct slice *text, struct slice *name);
+/* Returns the bit of a word of SCRIPT_FLAG_NAMES, or 0. */
+unsigned script_flag(struct slice word);
+/* Returns whether a library or function may have this name. */
+bool script_name_is_valid(struct slice name);
+#define SCRIPT_NAME_RULE                                                                           \
+    " names can only contain letters, numbers, or underscores(_) and must be at least one "        \
+    "character long, and at most 255"
+/* Makes the table on top of the stack read-only, and a read of an absent field an error. */
+void script_seal(lua_State *lua);
+
+/* --- script_library.c */
+
+/* Runs a library. The stack has its chunk, the name of the function to call or of the library to
+ * describe, the keys and the arguments. */
+void script_library_run(struct script *script);
 
 /* --- script_texts.c */
 

@@ -128,7 +128,10 @@ static void check_op(const struct attempt *attempt, const struct op *op)
     EXPECT(attempt, has_scope(caller, SCOPE_READ) || has_scope(caller, SCOPE_WRITE));
     EXPECT(attempt, has_scope(caller, SCOPE_WRITE) || !op_writes(op));
     EXPECT(attempt, has_scope(caller, SCOPE_READ) || op->kind != OP_SUBSCRIBE);
-    EXPECT(attempt, !caller->prefix[0]);
+    /* FCALL may look up its function first, as EVALSHA looks up its script. */
+    EXPECT(attempt, !caller->prefix[0] || (op->kind == OP_GET &&
+                                           slice_equal(op->ns, slice_text(FUNCTIONS_NAMESPACE)) &&
+                                           is_listed(" fcall fcall_ro ", attempt->command->name)));
     if (attempt->way == WAY_EVAL_RO || attempt->way == WAY_MULTI_EVAL_RO)
         EXPECT(attempt, op->kind == OP_PUBLISH || !op_writes(op));
 }

@@ -431,6 +431,23 @@ static bool remove_sessions(struct app_flow *app)
                : remove_list_indexes(&app->flow, &(struct result){.status = STATUS_OK});
 }
 
+static bool remove_after_functions(struct flow *flow, const struct result *result)
+{
+    return (result->status == STATUS_OK || result->status == STATUS_MISSING) &&
+           remove_sessions((struct app_flow *)flow);
+}
+
+static bool remove_functions(struct app_flow *app)
+{
+    struct op op = {.kind = OP_DELETE, .ns = slice_text(FUNCTIONS_NAMESPACE)};
+
+    app->id[0] = '@';
+    memcpy(app->id + 1, label_slice(&app->name).data, app->name.size);
+    op.key = slice_of(app->id, 1u + app->name.size);
+    return edge_is_strong(app->edge, op.ns) ? app_next(app, remove_after_functions, &op)
+                                            : remove_sessions(app);
+}
+
 static bool remove_services(struct flow *flow, const struct result *result)
 {
     struct app_flow *app = (struct app_flow *)flow;
@@ -439,7 +456,7 @@ static bool remove_services(struct flow *flow, const struct result *result)
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return false;
     if (!found)
-        return remove_sessions(app);
+        return remove_functions(app);
     memcpy(app->id, found->id.data, found->id.size);
     return app_next(
         app, remove_services,

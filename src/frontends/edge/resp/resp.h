@@ -212,6 +212,7 @@ struct resp {
     uint32_t parts, part;     /* of the command whose parts are being asked; begun. 0: none is */
     uint32_t near;            /* of those that are begun: they have slots */
     struct resp_track *track; /* owned; NULL: it is not told of changes (resp_track.c) */
+    struct blob *functions;   /* owned; the libraries that the command in flight uses, or NULL */
     char *name;               /* owned; CLIENT SETNAME, NULL: none */
     uint8_t *spelled; /* owned; the name of a key that has another one, NULL before the first */
     uint8_t ns_size;
@@ -521,12 +522,25 @@ enum resp_verdict resp_hollow_build(struct resp_call *call);
 bool resp_is_field(struct slice path, struct slice *field);
 
 /* --- resp_edit.c: keys with one order */
-/* resp_is_ordered tells whether the client's keys have one order; resp_is_edit whether the owner of
- * the key carries this command out. */
-bool resp_is_ordered(const struct resp_call *call);
+/* Returns whether the client's database is strong. */
+static inline bool resp_is_ordered(const struct resp_call *call)
+{
+    return !call->slot->resp.is_typed && edge_is_strong(call->conn->edge, resp_ns(call->resp));
+}
+/* Returns whether the owner of the key executes this command. */
 bool resp_is_edit(const struct resp_call *call);
-/* Returns whether a command is a write that needs upgraded peers, and sets call->fault if some are
- * not. An older replica would skip it when it applies a transaction that a newer one has begun. */
+/* Returns whether no peer runs an older release. Such a peer cannot join `together` namespaces. */
+static inline bool resp_is_upgraded(const struct resp_call *call)
+{
+    const struct edge_config *config = &call->conn->edge->config;
+
+    return !config->upgraded ||
+           (config->together && config->together(config->context, resp_ns(call->resp))) ||
+           config->upgraded(config->context);
+}
+/* Returns whether a command needs upgraded peers, and sets call->fault if some are not. An older
+ * replica would skip a new kind of write when it applies a transaction that a newer one has begun.
+ */
 bool resp_awaits_upgrade(struct resp_call *call);
 /* resp_edit_name is what a command about several keys asks of each: GET for MGET. */
 const char *resp_edit_name(const struct resp_command *command);
@@ -618,6 +632,15 @@ void resp_forget_all(struct resp *resp);
 /* --- resp_script.c */
 /* resp_script_has_flag returns whether a script begins with a `#!` line that has this flag. */
 bool resp_script_has_flag(struct slice text, const char *flag);
+/* Fetches or stores the script or function that a command names by `word`, like
+ * resp_shared_prepare. */
+bool resp_script_prepare(struct resp_call *call, const struct resp_command *command, uint32_t index,
+                         struct slice word);
+/* Returns whether a command is FCALL or FCALL_RO. */
+static inline bool resp_is_fcall(const struct resp_command *command)
+{
+    return command->is_compound && command->name[0] == 'f';
+}
 /* resp_script_input says what an EVAL runs, and with what; false: call->fault. */
 bool resp_script_input(struct resp_call *call, struct script_input *input);
 
@@ -625,6 +648,16 @@ bool resp_script_input(struct resp_call *call, struct script_input *input);
  * returns false. It reads input->is_resp3. `names` must remain valid until the script has begun. */
 bool resp_builtin_input(const struct resp_call *call, struct slice names[2],
                         struct script_input *input);
+
+/* --- resp_function.c */
+/* A function. The slices point into the row of its application's libraries. */
+struct resp_function {
+    struct slice name, description; /* the description has no data if there is none */
+    unsigned flags;                 /* SCRIPT_NO_WRITES and others */
+    struct slice code;              /* of its library */
+};
+/* Looks a function up in such a row, ignoring case. */
+bool resp_function_find(struct slice row, struct slice name, struct resp_function *function);
 
 /* --- resp_run.c */
 /* resp_run_takes tells whether a command can be a part of others. */
@@ -819,6 +852,9 @@ resp_renderer resp_edited, resp_range, resp_pfcounted;
 /* resp_flush.c */
 resp_builder resp_flush;
 resp_renderer resp_flushed;
+/* resp_function.c */
+resp_builder resp_function_build;
+resp_renderer resp_function;
 /* resp_info.c */
 resp_builder resp_info_build;
 resp_renderer resp_info;

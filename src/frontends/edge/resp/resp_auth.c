@@ -129,6 +129,8 @@ bool resp_may(struct resp_call *call)
         return resp_may_listen(call, SCOPE_WRITE);
     if (auth_is(call, "script", "flush"))
         return resp_may_for_all(call, SCOPE_WRITE);
+    if (auth_is(call, "script", "show"))
+        return resp_may_for_all(call, SCOPE_READ);
     if (auth_is(call, "config", "set") && !resp_may_for_all(call, SCOPE_WRITE))
         return false;
     if (auth_is(call, "script", NULL)) /* both EVALSHA and EVALSHA_RO need loaded scripts */
@@ -222,7 +224,7 @@ bool resp_reaches(struct resp_call *call)
     /* Any client with a token needs the addresses of the peers to fail over.
      * FLUSHALL also lists the databases that the token does not cover, but shows no key of them. */
     if (op->kind == OP_PAUSE || op->kind == OP_MEMBERS ||
-        call->slot->resp.shared.op != SHARED_NONE ||
+        call->slot->resp.shared.op != SHARED_NONE || auth_is(call, "function", NULL) ||
         (op->kind == OP_SPACE_GET && strcmp(call->command->name, "config") == 0) ||
         (op->kind == OP_LIST && strcmp(call->command->name, "flushall") == 0))
         return true;

@@ -5,6 +5,7 @@
  * command begins only when all earlier ones are answered. Pipelines are fast where consecutive
  * commands can run as one op (resp_program.c, resp_batch.c). */
 #include "resp_run.h"
+#include "blob.h"
 #include "redis.h"
 #include <stdlib.h>
 
@@ -297,6 +298,7 @@ static void resp_close(struct edge_conn *conn)
     resp_program_close(resp);
     resp_track_close(resp);
     list_remove(&resp->in_redis);
+    blob_drop(&resp->functions);
     free(resp->name);
     free(resp->spelled);
 }

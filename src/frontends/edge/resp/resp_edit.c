@@ -5,11 +5,6 @@
 #include "redis.h"
 #include "resp.h"
 
-bool resp_is_ordered(const struct resp_call *call)
-{
-    return !call->slot->resp.is_typed && edge_is_strong(call->conn->edge, resp_ns(call->resp));
-}
-
 /* A plain GET is a read like any other, and commands about several keys are made of parts. */
 bool resp_is_edit(const struct resp_call *call)
 {
@@ -25,16 +20,15 @@ bool resp_is_edit(const struct resp_call *call)
 bool resp_awaits_upgrade(struct resp_call *call)
 {
     static const char *const names[] = {"delifeq", "hgetdel"};
-    const struct edge_config *config = &call->conn->edge->config;
-    bool is_new = false;
+    bool is_new = resp_is_fcall(call->command); /* older peers do not store functions */
 
-    if (call->command->scope != SCOPE_WRITE)
+    if (call->command->scope != SCOPE_WRITE && !is_new)
         return false;
     for (uint32_t i = 3; call->command->build == resp_set && i + 1 < call->count; i++)
         is_new |= resp_is_word(call->args[i], "ifeq");
     for (size_t i = 0; call->command->build == resp_edit && i < sizeof names / sizeof *names; i++)
         is_new |= strcmp(call->command->name, names[i]) == 0;
-    return is_new && config->upgraded && !config->upgraded(config->context) &&
+    return is_new && !resp_is_upgraded(call) &&
            !edge_refuse(call->fault, PROBLEM_NOT_IMPLEMENTED, "this form of '", call->command->name,
                         "' is not available until all peers are upgraded");
 }

@@ -85,11 +85,31 @@ static struct shared_script *encode_find_script(const struct encoder *encoder)
     return (is_sha ? resp_shared_find : resp_shared_learn)(call->conn->edge, call->args[1]);
 }
 
+/* Returns the library of an FCALL as a cached script, and sets `kind`. NULL: there is none, or the
+ * function may not be called in this way. */
+static struct shared_script *encode_find_function(const struct encoder *encoder,
+                                                  enum program_kind *kind)
+{
+    const struct resp_call *call = &encoder->call;
+    struct blob *row = encoder->is_prepared ? call->resp->functions : resp_shared_functions(call);
+    struct resp_function function;
+
+    if (!resp_function_find(blob_slice(row), call->args[1], &function))
+        return NULL;
+    *kind = function.flags & SCRIPT_NO_WRITES ? PROGRAM_FCALL_RO : PROGRAM_FCALL;
+    return *kind == PROGRAM_FCALL && call->command->scope == SCOPE_READ
+               ? NULL
+               : resp_shared_learn(call->conn->edge, function.code);
+}
+
 static bool encode_script(struct encoder *encoder)
 {
     const struct resp_call *call = &encoder->call;
     struct slice *args = resp_peer(call->conn->edge)->args;
-    struct shared_script *script = encode_find_script(encoder);
+    enum program_kind kind = call->command->scope == SCOPE_READ ? PROGRAM_EVAL_RO : PROGRAM_EVAL;
+    uint32_t from = resp_is_fcall(call->command) ? 1 : 2; /* the argument that takes the SHA-1 */
+    struct shared_script *script =
+        from == 1 ? encode_find_function(encoder, &kind) : encode_find_script(encoder);
     int64_t keys;
 
     if (!script || !resp_integer(args[2], &keys) || keys < 0 || keys > (int64_t)call->count - 3)
@@ -98,10 +118,9 @@ static bool encode_script(struct encoder *encoder)
         !program_put_source(encoder->out, script->sha, blob_slice(script->text)))
         return false;
     script->is_sent = true;
-    args[2] = slice_of(script->sha, PROGRAM_SHA_SIZE);
-    return program_put_command(encoder->out,
-                               call->command->scope == SCOPE_READ ? PROGRAM_EVAL_RO : PROGRAM_EVAL,
-                               (uint64_t)keys, args + 2, call->count - 2);
+    args[2] = args[1];
+    args[from] = slice_of(script->sha, PROGRAM_SHA_SIZE);
+    return program_put_command(encoder->out, kind, (uint64_t)keys, args + from, call->count - from);
 }
 
 static bool encode_command(struct encoder *encoder, bool is_in_block)
@@ -347,11 +366,9 @@ RESP_BUILD(resp_program_ask)
     if (program->reply.size > 0)
         return program_ask_publish(call);
     if (program->units == 0) {
-        if (is_exec
-                ? resp_queue_prepare(call)
-                : call->command->build == resp_eval &&
-                      resp_shared_prepare(call, 0, call->args[1],
-                                          call->command->name[4] == 's' ? USE_EVALSHA : USE_EVAL))
+        if (is_exec ? resp_queue_prepare(call)
+                    : call->command->build == resp_eval &&
+                          resp_script_prepare(call, call->command, 0, call->args[1]))
             return RESP_OP;
         if (!program_encode(call))
             return RESP_DONE;

@@ -453,7 +453,7 @@ bool resp_scope_channels(struct resp_call *call)
 {
     struct op *op = call->op;
 
-    if (call->resp->app.size == 0)
+    if (call->resp->app.size == 0 || call->slot->resp.shared.op == SHARED_ANNOUNCE)
         return true;
     if (op->kind == OP_PUBLISH)
         return scope_names(call, &op->publish.channel, false);

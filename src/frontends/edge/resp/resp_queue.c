@@ -279,7 +279,7 @@ bool resp_queue_prepare(struct resp_call *call)
     for (uint32_t index = 0; reader_left(&in) > 0; index++) {
         uint32_t count = read_u32(&in);
         struct slice args[2] = {{0}};
-        bool is_sha;
+        const struct resp_command *command;
 
         for (uint32_t i = 0; i < count; i++) {
             struct slice word = read_slice(&in, read_u32(&in));
@@ -287,9 +287,8 @@ bool resp_queue_prepare(struct resp_call *call)
             if (i < 2)
                 args[i] = word;
         }
-        is_sha = resp_is_word(args[0], "evalsha") || resp_is_word(args[0], "evalsha_ro");
-        if ((is_sha || resp_is_word(args[0], "eval") || resp_is_word(args[0], "eval_ro")) &&
-            resp_shared_prepare(call, index, args[1], is_sha ? USE_EVALSHA : USE_EVAL))
+        command = resp_peer(call->conn->edge)->find_command(args[0]);
+        if (command->build == resp_eval && resp_script_prepare(call, command, index, args[1]))
             return true;
     }
     return false;

@@ -34,7 +34,7 @@ static bool run_push(struct resp_call *call, struct resp_run *run, const struct 
         run->stack[run->depth++] = script;
     }
     if (!input->is_builtin)
-        run->may_grow = resp_script_has_flag(input->text, "allow-oom");
+        run->may_grow = input->allows_oom || resp_script_has_flag(input->text, "allow-oom");
     run->pushes++;
     return script != NULL;
 }

@@ -27,7 +27,7 @@ bool resp_builtin_input(const struct resp_call *call, struct slice names[2],
     return input->text.size > 0;
 }
 
-/* --- SCRIPT LOAD text, SCRIPT EXISTS sha ..., SCRIPT FLUSH [ASYNC|SYNC] */
+/* --- SCRIPT LOAD text, SCRIPT EXISTS sha ..., SCRIPT SHOW sha, SCRIPT FLUSH [ASYNC|SYNC] */
 
 void resp_scripts_close(struct edge *edge)
 {
@@ -54,6 +54,11 @@ static bool script_is_exists(const struct resp_call *call)
     return resp_is_word(call->args[1], "exists") && call->count > 2;
 }
 
+static bool script_is_show(const struct resp_call *call)
+{
+    return resp_is_word(call->args[1], "show") && call->count == 3;
+}
+
 static bool script_is_flush(const struct resp_call *call)
 {
     return resp_is_word(call->args[1], "flush") &&
@@ -74,7 +79,8 @@ RESP_BUILD(resp_script_build)
     }
     if (work->number != 0 && resp_shared_prepare(call, 0, call->args[2], USE_LOAD))
         return RESP_OP;
-    for (uint32_t i = work->shared.next; script_is_exists(call) && i + 2 < call->count; i++)
+    for (uint32_t i = work->shared.next;
+         (script_is_exists(call) || script_is_show(call)) && i + 2 < call->count; i++)
         if (resp_shared_prepare(call, i, call->args[i + 2], USE_EXISTS))
             return RESP_OP;
     return script_is_flush(call) && resp_shared_flush(call) ? RESP_OP : RESP_DONE;
@@ -105,6 +111,10 @@ RESP_RENDER(resp_script)
         resp_put_count(call->out, call->count - 2);
         for (uint32_t i = 2; i < call->count; i++)
             resp_put_number(call->out, resp_shared_find(edge, call->args[i]) != NULL);
+    } else if (script_is_show(call)) {
+        if (!resp_shared_find(edge, call->args[2]))
+            return resp_fault(call, PROBLEM_NOT_FOUND, "-NOSCRIPT No matching script.");
+        resp_put_bulk(call->out, blob_slice(resp_shared_find(edge, call->args[2])->text));
     } else if (script_is_flush(call)) {
         if (status != STATUS_OK)
             return resp_fault(call, PROBLEM_OVERLOADED,
@@ -187,30 +197,81 @@ void resp_script_count(struct resp_call *call, struct resp_run *run, struct slic
     call->slot->has_counted_error = is_error;
 }
 
-/* EVAL text number-of-keys key ... argument ... */
-bool resp_script_input(struct resp_call *call, struct script_input *input)
+/* Takes the client's libraries from the cache, unless that is old or lacks the function. */
+static bool script_prepare_function(struct resp_call *call, struct slice name)
+{
+    struct resp *resp = call->resp;
+    struct resp_function function;
+
+    if (call->slot->resp.shared.has_functions)
+        return false;
+    if (!resp->functions && resp_shared_functions(call))
+        resp->functions = blob_take(resp_shared_functions(call));
+    if (resp_function_find(blob_slice(resp->functions), name, &function))
+        return false;
+    resp_shared_fetch_functions(call);
+    return true;
+}
+
+bool resp_script_prepare(struct resp_call *call, const struct resp_command *command, uint32_t index,
+                         struct slice word)
+{
+    if (resp_is_fcall(command))
+        return script_prepare_function(call, word);
+    return resp_shared_prepare(call, index, word, command->name[4] == 's' ? USE_EVALSHA : USE_EVAL);
+}
+
+/* Sets the library and function of an FCALL. False: call->fault. */
+static bool script_find_function(struct resp_call *call, struct script_input *input)
+{
+    struct resp_function function;
+
+    if (!resp_function_find(blob_slice(call->resp->functions), call->args[1], &function))
+        return edge_refuse(call->fault, PROBLEM_NOT_FOUND, "Function not found");
+    input->text = function.code;
+    input->is_library = true;
+    input->function = function.name;
+    input->is_read_only = function.flags & SCRIPT_NO_WRITES;
+    input->allows_oom = function.flags & SCRIPT_ALLOW_OOM;
+    return input->is_read_only || call->command->scope != SCOPE_READ ||
+           edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                       "Can not execute a script with write flag using *_ro command.");
+}
+
+/* Sets the text of an EVAL or EVALSHA. False: call->fault. */
+static bool script_find_text(struct resp_call *call, struct script_input *input)
 {
     bool is_named = call->command->name[4] == 's';
-    struct edge *edge = call->conn->edge;
-    const struct shared_script *known;
-    int64_t keys;
+    const struct shared_script *known =
+        (is_named ? resp_shared_find : resp_shared_learn)(call->conn->edge, call->args[1]);
 
-    if (call->count < 3)
-        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "wrong number of arguments");
-    if (!resp_number(call, call->args[2], &keys))
-        return false;
-    if (keys < 0 || keys > (int64_t)call->count - 3)
-        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
-                           keys < 0 ? "Number of keys can't be negative"
-                                    : "Number of keys can't be greater than number of args");
-    known = (is_named ? resp_shared_find : resp_shared_learn)(edge, call->args[1]);
     if (!known)
         return edge_refuse(call->fault, PROBLEM_NOT_FOUND,
                            "-NOSCRIPT No matching script. Please use EVAL.");
     input->text = is_named ? blob_slice(known->text) : call->args[1];
     input->is_read_only = call->command->scope == SCOPE_READ;
+    return true;
+}
+
+/* EVAL text number-of-keys key ... argument ... */
+bool resp_script_input(struct resp_call *call, struct script_input *input)
+{
+    bool is_fcall = resp_is_fcall(call->command);
+    int64_t keys;
+
+    if (call->count < 3)
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "wrong number of arguments");
+    if (!resp_number(call, call->args[2], &keys))
+        return is_fcall &&
+               edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "Bad number of keys provided");
+    if (keys < 0 || keys > (int64_t)call->count - 3)
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           keys < 0 ? "Number of keys can't be negative"
+                                    : "Number of keys can't be greater than number of args");
+    if (!(is_fcall ? script_find_function : script_find_text)(call, input))
+        return false;
     if (slice_has_prefix(input->text, slice_text("#!")) && !input->is_read_only &&
-        !resp_script_has_flag(input->text, "no-writes") &&
+        !input->allows_oom && !resp_script_has_flag(input->text, "no-writes") &&
         !resp_script_has_flag(input->text, "allow-oom") && resp_is_full(call->resp))
         return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
                            "-" RESP_OOM " The script lacks the flag allow-oom.");
@@ -229,18 +290,17 @@ RESP_BUILD(resp_eval)
 
     if (call->slot->resp.is_run)
         return resp_run(call);
-    if (resp_is_ordered(call) &&
-        resp_shared_prepare(call, 0, call->args[1],
-                            call->command->name[4] == 's' ? USE_EVALSHA : USE_EVAL))
+    if (resp_is_ordered(call) && resp_script_prepare(call, call->command, 0, call->args[1]))
         return RESP_OP;
-    if (!resp_script_input(call, &input))
+    if ((resp_is_ordered(call) || !resp_is_fcall(call->command)) &&
+        !resp_script_input(call, &input))
         return RESP_FAULT;
     if (!resp_is_ordered(call))
         return resp_fault(call, PROBLEM_NOT_IMPLEMENTED,
                           "scripts need a namespace with conflict=strong");
     /* The owner of a key does not know the client's token, so it cannot refuse to read. Nor
      * does it refuse single commands in a full database. */
-    call->slot->resp.is_run = input.key_count != 1 || input.is_read_only ||
+    call->slot->resp.is_run = input.key_count != 1 || input.is_read_only || input.is_library ||
                               !resp_may_also(call, SCOPE_READ) || resp_is_full(call->resp);
     if (call->slot->resp.is_run)
         return resp_run(call);

@@ -129,6 +129,8 @@ void resp_shared_close(struct edge *edge)
     shared_forget_scripts(edge);
     for (unsigned i = 0; i < RESP_CURSORS_MAX; i++)
         buffer_close(&shared_of(edge)->cursors[i].key);
+    for (unsigned i = 0; i < RESP_FUNCTION_CACHES; i++)
+        blob_drop(&shared_of(edge)->functions[i].row);
 }
 
 /* --- the generation */
@@ -187,18 +189,36 @@ static uint64_t shared_generation(const struct result *result)
     return highest;
 }
 
+static struct shared_functions *shared_find_functions(const struct resp_call *call)
+{
+    array_each (struct shared_functions, known, shared_of(call->conn->edge)->functions,
+                RESP_FUNCTION_CACHES)
+        if (known->row && label_equal(&known->app, &call->resp->app))
+            return known;
+    return NULL;
+}
+
+void resp_shared_announce(struct resp_call *call)
+{
+    struct shared_functions *known = shared_find_functions(call);
+
+    if (known)
+        known->check_at = 0;
+    call->slot->resp.shared.op = SHARED_ANNOUNCE;
+    *call->op = (struct op){.kind = OP_PUBLISH,
+                            .is_brief = true,
+                            .publish.listen = LISTEN_SHARD,
+                            .publish.channel = slice_text(SCRIPT_FLUSH_CHANNEL),
+                            .publish.mode = PUBLISH_COMMITTED};
+}
+
 bool resp_shared_flush(struct resp_call *call)
 {
     struct resp_shared *shared = shared_of(call->conn->edge);
     struct shared_work *work = &call->slot->resp.shared;
 
     if (work->last_op == SHARED_PUT_GENERATION && work->status == STATUS_OK) {
-        work->op = SHARED_ANNOUNCE;
-        *call->op = (struct op){.kind = OP_PUBLISH,
-                                .is_brief = true,
-                                .publish.listen = LISTEN_SHARD,
-                                .publish.channel = slice_text(SCRIPT_FLUSH_CHANNEL),
-                                .publish.mode = PUBLISH_COMMITTED};
+        resp_shared_announce(call);
         return true;
     }
     if (work->last_op != SHARED_NONE)
@@ -322,6 +342,51 @@ bool resp_shared_prepare(struct resp_call *call, uint32_t index, struct slice wo
         return false;
     shared_name_script(shared_of(edge), sha);
     return shared_get(call, SHARED_GET_SCRIPT);
+}
+
+/* --- the cache of functions */
+
+void resp_shared_name_functions(struct resp_call *call)
+{
+    struct slice app = label_slice(&call->resp->app);
+
+    (void)snprintf(shared_of(call->conn->edge)->key, SHARED_KEY_SIZE, "@%.*s", (int)app.size,
+                   (const char *)app.data);
+    (void)shared_get(call, SHARED_NONE);
+    call->op->ns = slice_text(FUNCTIONS_NAMESPACE);
+}
+
+struct blob *resp_shared_functions(const struct resp_call *call)
+{
+    const struct shared_functions *known = shared_find_functions(call);
+
+    return known && call->conn->now < known->check_at &&
+                   known->flushes == shared_flushes(call->conn->edge)
+               ? known->row
+               : NULL;
+}
+
+void resp_shared_fetch_functions(struct resp_call *call)
+{
+    resp_shared_name_functions(call);
+    call->slot->resp.shared.op = SHARED_GET_FUNCTIONS;
+    call->slot->resp.shared.subject = shared_flushes(call->conn->edge);
+}
+
+static void shared_functions_fetched(struct resp_call *call, struct slice row)
+{
+    struct resp_shared *shared = shared_of(call->conn->edge);
+    struct shared_functions *known = shared_find_functions(call);
+
+    if (!(call->resp->functions = blob_copy(row)))
+        return;
+    if (!known)
+        known = &shared->functions[shared->function_next++ % RESP_FUNCTION_CACHES];
+    blob_drop(&known->row);
+    *known = (struct shared_functions){.app = call->resp->app,
+                                       .row = blob_take(call->resp->functions),
+                                       .check_at = call->slot->asked + CHECK_US,
+                                       .flushes = call->slot->resp.shared.subject};
 }
 
 /* --- cursors */
@@ -455,6 +520,12 @@ void resp_shared_hear(struct resp_call *call, const struct result *result)
         cursor = shared_find_cursor(edge, work->subject);
         if (cursor && is_ok)
             cursor->store_at = call->conn->now + CURSOR_RENEW_US;
+        break;
+    case SHARED_GET_FUNCTIONS:
+        work->has_functions = true;
+        blob_drop(&call->resp->functions);
+        if (is_read)
+            shared_functions_fetched(call, is_found ? result->values->body : SLICE_NONE);
         break;
     case SHARED_NONE:
         ensure_unreachable();

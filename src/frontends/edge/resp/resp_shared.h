@@ -26,7 +26,15 @@ struct shared_cursor {
     instant store_at;  /* as for a script */
 };
 
-/* The caches of a peer. Both are rings, in which a new entry replaces the oldest. */
+/* The libraries of an application, as this peer has last read them (resp_function.c). */
+struct shared_functions {
+    struct label app;
+    struct blob *row; /* NULL: the entry is free */
+    instant check_at; /* when they are read again */
+    uint64_t flushes; /* edge_config.flushes when they were requested */
+};
+
+/* The caches of a peer. They are rings, in which a new entry replaces the oldest. */
 struct resp_shared {
     struct shared_script scripts[RESP_SCRIPTS_MAX];
     unsigned script_next;
@@ -38,6 +46,8 @@ struct resp_shared {
     instant reset_at;    /* when that budget is reset next */
     struct shared_cursor cursors[RESP_CURSORS_MAX];
     unsigned cursor_next;
+    struct shared_functions functions[RESP_FUNCTION_CACHES];
+    unsigned function_next;
     char key[SHARED_KEY_SIZE]; /* of the op that was built last */
     uint8_t value[8];          /* the same for a generation */
 };
@@ -53,6 +63,7 @@ enum shared_op {
     SHARED_PUT_SCRIPT,
     SHARED_GET_CURSOR,
     SHARED_PUT_CURSOR,
+    SHARED_GET_FUNCTIONS, /* in FUNCTIONS_NAMESPACE */
 };
 
 /* The progress of one command. */
@@ -60,6 +71,7 @@ struct shared_work {
     uint8_t op, last_op; /* enum shared_op: in flight; answered last */
     bool is_checked;     /* the generation has been read from a quorum */
     bool is_doubtful;    /* one replica has reported another generation */
+    bool has_functions;  /* SHARED_GET_FUNCTIONS has been answered */
     enum status status;  /* of `last_op` */
     uint32_t next;       /* the scripts with a lower index are prepared */
     uint64_t subject;    /* of the op: a cursor, a generation, `flushes`, or the hash of a SHA-1 */
@@ -90,6 +102,17 @@ struct shared_script *resp_shared_ready(const struct resp_call *call, struct sli
 /* Makes all peers forget their scripts. When it returns false, the command's `status` says whether
  * that has succeeded. */
 bool resp_shared_flush(struct resp_call *call);
+
+/* Builds the op that makes every peer check its scripts and functions before their next use. */
+void resp_shared_announce(struct resp_call *call);
+
+/* Builds the op that reads the client's libraries into resp->functions, which is NULL if it fails.
+ */
+void resp_shared_fetch_functions(struct resp_call *call);
+/* Returns the client's libraries if the cache is fresh, or else NULL. */
+struct blob *resp_shared_functions(const struct resp_call *call);
+/* Makes call->op a read of the client's libraries. */
+void resp_shared_name_functions(struct resp_call *call);
 
 /* Returns the cursor that continues a scan after `key`, or 0 if memory runs out. */
 uint64_t resp_shared_cursor(struct resp_call *call, struct slice key);

@@ -1,6 +1,7 @@
 /* resp_step.c: the steps of one command: check it, build its ops and write its reply. A command
  * that is a single op has a slot, as an HTTP request has; one about many keys has several
  * (resp_parts.c). */
+#include "blob.h"
 #include "hash.h"
 #include "resp_run.h"
 
@@ -102,6 +103,7 @@ static void resp_finish(struct resp_call *call, struct edge_reply *answer,
         edge_audit_end(call->conn, verdict == RESP_FAULT ? AUDIT_FAILED : AUDIT_OK);
     resp_batch_close(call->resp);
     resp_program_close(call->resp);
+    blob_drop(&call->resp->functions);
     if (verdict == RESP_FAULT && call->resp->multi == MULTI_MADE)
         resp_forget_all(call->resp);
     if (call->resp->run)
@@ -220,7 +222,16 @@ void resp_reply(struct edge_conn *conn, uint32_t number, const struct result *re
     conn->since = conn->now; /* idle time, and that of the next command, count from the answer */
     if (call.slot->resp.shared.op != SHARED_NONE) {
         resp_shared_hear(&call, result);
-        resp_again(&call);
+        if (call.slot->resp.shared.last_op != SHARED_GET_FUNCTIONS || call.resp->functions) {
+            resp_again(&call);
+            return;
+        }
+        if (call.command->render == resp_exec) /* none of its commands runs */
+            resp_forget_all(call.resp);
+        resp_render(
+            &call,
+            resp_fault(&call, PROBLEM_OVERLOADED, "the functions could not be read: try again"),
+            NULL);
         return;
     }
     if (!resp_of(conn)->group && !resp_of(conn)->program &&

@@ -119,7 +119,8 @@ static const struct table_movable {
     uint32_t at; /* the argument that counts the keys, or the first one that can be a keyword */
 } TABLE_MOVABLE[] = {
     {" lmpop sintercard zdiff zinter zintercard zmpop zunion ", KEYS_COUNTED, 1},
-    {" blmpop bzmpop eval eval_ro evalsha evalsha_ro zdiffstore zinterstore zunionstore ",
+    {" blmpop bzmpop eval eval_ro evalsha evalsha_ro fcall fcall_ro zdiffstore zinterstore "
+     "zunionstore ",
      KEYS_COUNTED, 2},
     {" msetex ", KEYS_PAIRED, 1},
     {" xread ", KEYS_STREAMS, 1},
@@ -216,11 +217,12 @@ const char *resp_subcommands(const struct resp_command *command)
         {"cluster", "help info keyslot myid nodes shards slots"},
         {"command", "count docs getkeys help info list"},
         {"config", "get help resetstat set"},
+        {"function", "delete dump flush help kill list load restore stats"},
         {"latency", "doctor graph help histogram history latest reset"},
         {"memory", "doctor help malloc-stats purge stats usage"},
         {"object", "encoding help refcount"},
         {"pubsub", "channels help numpat numsub shardchannels shardnumsub"},
-        {"script", "exists flush help load"},
+        {"script", "exists flush help load show"},
         {"slowlog", "get help len reset"},
         {"xgroup", "create createconsumer delconsumer destroy help setid"},
         {"xinfo", "consumers groups help stream"}};
