@@ -25,7 +25,9 @@ enum edit_kind {
     EDIT_IF_REPLY = 11,
     /* Sets the metadata (op.h) of an existing value to `text`. */
     EDIT_META = 12,
-    EDIT_KINDS = 13,
+    /* Removes the parts of the value that have expired. Answers with value_ops.next_expiry. */
+    EDIT_EXPIRE = 13,
+    EDIT_KINDS = 14,
 };
 
 #define EDIT_HOLD_MS 60000u /* for which WATCH keeps the tombstone of an absent key */

@@ -22,6 +22,7 @@ struct redis_edit {
     uint64_t wall_ms;
     struct date_clock *clock;        /* for TIME in scripts; NULL: it reports `wall_ms` */
     uint64_t default_expiry;         /* wall ms, for a new value without a time to live; 0: never */
+    bool may_expire_fields;          /* a hash may get its first field with an expiry */
     uint64_t seed;                   /* for random choices */
     struct key_events *events;       /* receives the keyspace events; may be NULL */
     bool *was_absent;                /* set if a command found no value; may be NULL */
@@ -45,10 +46,9 @@ enum status redis_edit(struct crdt_object *object, const struct dot *dot,
 
 struct redis_copy;
 /* redis_copy_new makes one from the payload of DUMP (empty: the key does not exist) and its expiry.
- * `wall_ms` and `default_expiry` are as in struct redis_edit. NULL: no memory, or an invalid
- * payload. */
+ * The other arguments are as in struct redis_edit. NULL: no memory, or an invalid payload. */
 struct redis_copy *redis_copy_new(struct slice dump, uint64_t expires, uint64_t wall_ms,
-                                  uint64_t default_expiry);
+                                  uint64_t default_expiry, bool may_expire_fields);
 /* redis_copy_run runs one EDIT_CALL step, and returns the reply and the work (script.h). The reply
  * is valid until the next step. False: it is too large. */
 bool redis_copy_run(struct redis_copy *copy, struct slice step, struct slice *reply,
@@ -92,13 +92,16 @@ bool redis_has_chunks(struct slice body);
 /* redis_weight returns the bytes of all entries of a CRDT_REDIS value, including those in
  * chunks. */
 uint64_t redis_weight(struct slice body);
+/* Returns the earliest expiry of a field in a CRDT_REDIS value, in wall ms, or 0 if none has one.
+ */
+uint64_t redis_next_expiry(struct slice body);
 /* redis_inline_chunks replaces `body` by an equal one without chunks. It returns OK, COLD, or
  * TOO_LARGE if the result would exceed `most` bytes. */
 enum status redis_inline_chunks(const struct redis_edit *edit, struct slice *body,
                                 size_t most) MUST_USE;
 /* redis_show appends the contents of a CRDT_REDIS value as the RESP3 reply of LRANGE, SMEMBERS,
- * HGETALL, ZRANGE or XRANGE. It uses only the allocator of `edit`. It returns false if the value is
- * too large, has chunks, or has a type that this version does not know. */
+ * HGETALL, ZRANGE or XRANGE. It uses only the allocator and the time of `edit`. It returns false if
+ * the value is too large, has chunks, or has a type that this version does not know. */
 bool redis_show(struct slice body, const struct redis_edit *edit, struct buffer *reply) MUST_USE;
 /* redis_type_name returns the reply of TYPE for a CRDT_REDIS value. */
 const char *redis_type_name(struct slice body);

@@ -26,6 +26,7 @@ struct value_call {
     uint64_t wall_ms;
     struct date_clock *clock;  /* the time that commands report; NULL: they report `wall_ms` */
     uint64_t default_expiry;   /* wall ms, for a new value without a time to live; 0: never */
+    bool may_expire_parts;     /* no peer is too old for values with a `next_expiry` */
     uint64_t seed;             /* for random choices */
     struct key_events *events; /* receives the keyspace events of the change; may be NULL */
     bool *was_absent;          /* set if a command found no value; may be NULL */
@@ -75,6 +76,9 @@ struct value_ops {
                        struct buffer *reply);
     /* Returns the size of a value's contents, including its chunks. */
     uint64_t (*weight)(struct slice body);
+    /* Returns the earliest expiry of a part of the value, such as a hash field, or 0. Commands do
+     * not see expired parts, but only a write or EDIT_EXPIRE removes them. */
+    uint64_t (*next_expiry)(struct slice body);
 
     bool (*has_chunks)(struct slice body);
     void (*list_chunks)(struct slice body, void (*visit)(void *context, const uint8_t *name),

@@ -18,7 +18,8 @@ extern const struct sim_profile SIM_CLOCKS;
 extern const struct sim_profile SIM_FRONTEND, SIM_ROLLBACK, SIM_ALL, SIM_DIALOGS;
 extern const struct sim_profile SIM_RESIZE, SIM_REGAIN, SIM_LOCKS, SIM_EVICT, SIM_SCRIPTS, SIM_TORN;
 extern const struct sim_profile SIM_TRIPS, SIM_QUERY, SIM_FILES, SIM_SITES, SIM_AUDIT, SIM_HISTORY,
-    SIM_VERSIONS, SIM_CERTS, SIM_TRACKING, SIM_DISCOVERY, SIM_APPS, SIM_RETENTION, SIM_FUNCTIONS;
+    SIM_VERSIONS, SIM_CERTS, SIM_TRACKING, SIM_DISCOVERY, SIM_APPS, SIM_RETENTION, SIM_FUNCTIONS,
+    SIM_FIELDS;
 
 /* The profiles that have hooks. */
 static const struct sim_profile *const plan_hooks[] = {
@@ -26,7 +27,8 @@ static const struct sim_profile *const plan_hooks[] = {
     &SIM_REGAIN,    &SIM_TRIPS,     &SIM_QUERY,    &SIM_FILES,     &SIM_SITES,     &SIM_AUDIT,
     &SIM_HISTORY,   &SIM_ROLLBACK,  &SIM_VERSIONS, &SIM_CERTS,     &SIM_LOCKS,     &SIM_EVICT,
     &SIM_SCRIPTS,   &SIM_TRACKING,  &SIM_ALL,      &SIM_DIALOGS,   &SIM_CLOCKS,    &SIM_TORN,
-    &SIM_DISCOVERY, &SIM_SEQUENCER, &SIM_APPS,     &SIM_RETENTION, &SIM_FUNCTIONS, NULL,
+    &SIM_DISCOVERY, &SIM_SEQUENCER, &SIM_APPS,     &SIM_RETENTION, &SIM_FUNCTIONS, &SIM_FIELDS,
+    NULL,
 };
 
 /* Half of the seeds have a fault, each with an intensity of its own. */

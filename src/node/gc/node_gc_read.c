@@ -285,6 +285,54 @@ static void gc_row_read(struct node *node, struct gc_round *round, const struct 
     node_task_begin(node, task);
 }
 
+static void gc_parts_expired(struct node *node, struct node_task *task,
+                             const struct node_outcome *outcome)
+{
+    struct crdt_object *shown = &node->object_c;
+    uint64_t due = node->wall_ms + GC_HELP_US / 1000; /* if the request has failed */
+
+    if (outcome->status == STATUS_OK && crdt_object_decode(outcome->object, shown) == STATUS_OK &&
+        shown->value_count > 0) {
+        struct reader in = reader_over(shown->values[0].body);
+
+        due = (uint64_t)edit_take_answer(&in).number;
+    }
+    node_gc_due_by(node, task->hash_prefix, due);
+    node_task_end(node, task);
+}
+
+/* Removes the expired parts of the value in object_a, such as hash fields. A large value is read
+ * without its body, so only the answer to that request shows when its next part expires. */
+static void gc_expire_parts(struct node *node, struct gc_round *round, const struct store_row *row)
+{
+    const struct crdt_object *object = &node->object_a;
+    uint64_t next = node->value_type->next_expiry(node_value_body(node, object));
+    struct writer steps = writer_local(EDIT_STEP_SIZE);
+    struct op op = {.kind = OP_UPDATE,
+                    .consistency = CONSISTENCY_QUORUM,
+                    .is_brief = true,
+                    .kv = {.update = UPDATE_EDIT, .returns_value = true}};
+    struct node_task *task = NULL;
+
+    if (object->value_count != 1 || object->values[0].kind != node->value_type->kind ||
+        !(row->full_size ? place_spaces_had_together(node->spaces)
+                         : next != 0 && next <= node->wall_ms) ||
+        !node_row_split(row->key, &op.ns, &op.key) || !node_space_is_strong(node, op.ns, op.key))
+        return;
+    edit_put(&steps, &(struct edit_step){.kind = EDIT_EXPIRE});
+    op.kv.body = writer_done(&steps);
+    round->young++;
+    if (pool_used(&node->tasks) < node->tasks.capacity / 8 || round->helped == 0)
+        task = node_own_task(node, &op, node->now + GC_HELP_US);
+    if (!task) {
+        node_gc_due_by(node, bytes_load_u64(row->key.data), node->wall_ms);
+        return;
+    }
+    round->helped++;
+    node_task_child(task, gc_parts_expired, 0, 0);
+    node_task_begin(node, task);
+}
+
 static bool gc_has_expired(const struct node *node)
 {
     return !crdt_object_is_dead(&node->object_a, 0) &&
@@ -336,6 +384,8 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
             (crdt_order_is_locked(&node->object_a) ? !gc_is_young(node, row)
                                                    : gc_needs_round(node, row)))
             gc_row_read(node, round, row);
+        else
+            gc_expire_parts(node, round, row);
         return true;
     }
     if (is_over &&

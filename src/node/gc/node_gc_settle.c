@@ -44,7 +44,13 @@ uint64_t node_gc_note(struct node *node, struct slice row_key, const struct crdt
         crdt_object_is_wide(object, place_replicas(node->place, 0)) ? 1 : settle_expiry(object);
     uint64_t next =
         node_object_is_split(object) ? crdt_object_next_expiry(object, node->wall_ms) : UINT64_MAX;
+    uint64_t part = node->value_type->next_expiry(node_value_body(node, object));
+    struct slice ns, key;
 
+    /* A version that history retains never changes. */
+    if (part != 0 && part < next && node_row_split(row_key, &ns, &key) &&
+        node_space_is_strong(node, ns, key))
+        next = part;
     /* The expiry of one sibling is reported to watches too. */
     if (next != UINT64_MAX && (due == 0 || next < due))
         due = next;

@@ -160,6 +160,14 @@ static void edit_clock(struct edit_work *work, const struct edit_step *step)
     work->edit.wall_ms = work->edit.seed = (uint64_t)step->number;
 }
 
+static void edit_expire(struct edit_work *work, const struct edit_step *step)
+{
+    (void)step;
+    hash_expire(&work->call, true);
+    work->answer = (struct edit_answer){.kind = ANSWER_NUMBER,
+                                        .number = (int64_t)hash_next_expiry(&work->value)};
+}
+
 static void edit_forget(struct edit_work *work, const struct edit_step *step)
 {
     (void)step;
@@ -207,6 +215,7 @@ static const struct {
     [EDIT_CALL] = {edit_call, false},         [EDIT_SCRIPT] = {edit_script, false},
     [EDIT_ROLLBACK] = {edit_forget, true},    [EDIT_CLOCK] = {edit_clock, true},
     [EDIT_IF_REPLY] = {edit_if_said, true},   [EDIT_META] = {edit_meta, true},
+    [EDIT_EXPIRE] = {edit_expire, false},
 };
 
 /* --- the value */
@@ -222,8 +231,8 @@ static struct redis_value edit_value(const struct crdt_object *object, uint64_t 
     if (!crdt_value_is_live(object, value, wall_ms))
         return found;
     found.type = value->kind == CRDT_VALUE ? REDIS_STRING : REDIS_TYPES;
-    if (value->kind == CRDT_REDIS && value->body.size > 0 && value->body.data[0] < REDIS_STRING)
-        found.type = (enum redis_type)value->body.data[0];
+    if (value->kind == CRDT_REDIS && redis_type_of(value->body) != REDIS_NONE)
+        found.type = redis_type_of(value->body);
     found.body = value->body;
     found.meta = value->meta;
     found.expires = value->expires;

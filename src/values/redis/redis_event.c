@@ -9,7 +9,7 @@ static const char *const EVENT_NAMES[KEY_EVENT_COUNT] = {
 #include "key_events.def"
 };
 
-/* Commands whose event has another name. */
+/* Commands whose event has another name, or whose handler reports it. */
 static const struct {
     const char *command;
     enum key_event event;
@@ -25,8 +25,10 @@ static const struct {
                      {"getdel", KEY_EVENT_DEL},
                      {"getex", KEY_EVENT_EXPIRE},
                      {"getset", KEY_EVENT_SET},
+                     {"hexpire", KEY_EVENT_NONE},
                      {"hgetdel", KEY_EVENT_HDEL},
                      {"hmset", KEY_EVENT_HSET},
+                     {"hpersist", KEY_EVENT_NONE},
                      {"hsetnx", KEY_EVENT_HSET},
                      {"incr", KEY_EVENT_INCRBY},
                      {"lpushx", KEY_EVENT_LPUSH},

@@ -15,8 +15,10 @@ static void hash_set_all(struct redis_call *call, bool is_old)
     }
     if (!redis_open(call, REDIS_HASH, &hash))
         return;
-    for (uint32_t i = 2; i < call->count; i += 2)
+    for (uint32_t i = 2; i < call->count; i += 2) {
         count += redis_seq_put(&hash.seqs[0], call->args[i], call->args[i + 1]);
+        (void)hash_set_expiry(&hash, call->args[i], 0);
+    }
     redis_close(call, &hash);
     if (is_old)
         reply_text(call, "+OK\r\n");
@@ -108,20 +110,16 @@ void redis_cmd_hlen(struct redis_call *call)
 
 void redis_cmd_hdel(struct redis_call *call)
 {
-    redis_remove_named(call, REDIS_HASH);
-}
-
-bool hash_arg_fields(struct redis_call *call, uint32_t at, uint32_t width)
-{
+    struct redis_parts hash;
     int64_t count = 0;
 
-    if (at + 1 < call->count && !redis_word(call->args[at], "fields"))
-        return reply_refuse(call, REPLY_SYNTAX);
-    if (at + 1 < call->count && !redis_arg_integer(call, at + 1, &count))
-        return false;
-    return (count > 0 && count < call->count && at + 2 + count * width == call->count) ||
-           reply_refuse(call, "ERR numfields should be greater than 0 and match the provided "
-                              "number of fields");
+    if (!redis_open(call, REDIS_HASH, &hash))
+        return;
+    for (uint32_t i = 2; i < call->count; i++)
+        count += hash_drop(&hash, call->args[i]);
+    if (count > 0)
+        redis_close(call, &hash);
+    reply_number(call, count);
 }
 
 void redis_cmd_hgetdel(struct redis_call *call)
@@ -130,12 +128,12 @@ void redis_cmd_hgetdel(struct redis_call *call)
     struct redis_at at;
     bool is_changed = false;
 
-    if (!hash_arg_fields(call, 2, 1) || !redis_open(call, REDIS_HASH, &hash))
+    if (!redis_arg_fields(call, 2, 1) || !redis_open(call, REDIS_HASH, &hash))
         return;
     reply_list(call, call->count - 4);
     for (uint32_t i = 4; i < call->count; i++) {
         hash_tell(call, redis_seq_find(&hash.seqs[0], call->args[i], &at) ? &at.item : NULL);
-        is_changed |= redis_seq_drop(&hash.seqs[0], call->args[i]);
+        is_changed |= hash_drop(&hash, call->args[i]);
     }
     if (is_changed)
         redis_close(call, &hash);

@@ -35,45 +35,19 @@ void redis_cmd_type(struct redis_call *call)
 
 const char *redis_type_name(struct slice body)
 {
-    return NAMES[body.size > 0 && body.data[0] < REDIS_STRING ? body.data[0] : REDIS_NONE];
+    return NAMES[redis_type_of(body)];
 }
 
 /* --- when it ends */
-
-/* NX, XX, GT, LT. False: they are refused. */
-static bool key_expire_options(struct redis_call *call, unsigned *has)
-{
-    *has = 0;
-    for (uint32_t i = 3; i < call->count; i++) {
-        unsigned bit = redis_option(call->args[i]);
-        char why[100];
-
-        if (!(bit & (OPTION_NX | OPTION_XX | OPTION_GT | OPTION_LT))) {
-            snprintf(why, sizeof why, "ERR Unsupported option %.*s",
-                     (int)(call->args[i].size < 64 ? call->args[i].size : 64),
-                     (const char *)call->args[i].data);
-            return reply_refuse(call, why);
-        }
-        *has |= bit;
-    }
-    if ((*has & OPTION_NX) && *has != OPTION_NX)
-        return reply_refuse(call,
-                            "ERR NX and XX, GT or LT options at the same time are not compatible");
-    if ((*has & OPTION_GT) && (*has & OPTION_LT))
-        return reply_refuse(call, "ERR GT and LT options at the same time are not compatible");
-    return true;
-}
 
 static void key_expire_at(struct redis_call *call, unsigned unit)
 {
     uint64_t ends = call->value->expires, when;
     unsigned has;
 
-    if (!key_expire_options(call, &has) || !redis_when(call, 2, unit, &when))
+    if (!redis_expiry_conditions(call, call->count, &has) || !redis_when(call, 2, unit, &when))
         return;
-    if (!key_is(call) || ((has & OPTION_NX) && ends) || ((has & OPTION_XX) && !ends) ||
-        ((has & OPTION_GT) && (!ends || when <= ends)) ||
-        ((has & OPTION_LT) && ends && when >= ends)) {
+    if (!key_is(call) || !redis_expiry_is_allowed(has, ends, when)) {
         reply_number(call, 0);
         return;
     }
@@ -281,7 +255,7 @@ void redis_cmd_restore(struct redis_call *call)
         reply_error(call, "ERR Invalid TTL value, must be >= 0");
     } else if (dumped.type == REDIS_NONE) {
         reply_error(call, "ERR DUMP payload version or checksum are wrong");
-    } else {
+    } else if (hash_next_expiry(&dumped) == 0 || hash_may_expire(call)) {
         redis_drop(call);
         redis_put(call, dumped.type, dumped.body);
         call->value->meta = dumped.meta;
@@ -338,7 +312,8 @@ static const char *key_encoding(struct redis_call *call)
     case REDIS_SET:
         return key_has_integers(call) ? "intset" : "hashtable";
     case REDIS_HASH:
-        return key_is_small(call, 512) ? "listpack" : "hashtable";
+        return hash_next_expiry(call->value) == 0 && key_is_small(call, 512) ? "listpack"
+                                                                             : "hashtable";
     case REDIS_ZSET:
         return key_is_small(call, 128) ? "listpack" : "skiplist";
     case REDIS_STREAM:

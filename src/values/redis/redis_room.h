@@ -15,6 +15,10 @@ enum redis_type {
     REDIS_STRING = 6, /* a CRDT_VALUE, not a CRDT_REDIS */
     REDIS_TYPES = 7,
 };
+/* The first byte of a hash with expiring fields. It is a REDIS_HASH in every other respect. */
+#define REDIS_EXPIRING_HASH 7u
+/* Returns the type of a CRDT_REDIS value, or REDIS_NONE if this version does not know it. */
+enum redis_type redis_type_of(struct slice body);
 
 /* A command at work. Its function reads the arguments, changes the value and writes one reply. */
 struct redis_call {
@@ -29,6 +33,7 @@ struct redis_call {
     const enum key_event *reported; /* in place of the command's own event; NULL: none */
     enum key_event side_event;      /* that the command has caused beside its own */
     uint64_t samples;               /* SRANDMEMBER and the like so far: each draws other numbers */
+    bool keeps_expired;             /* the steps export the value as it is stored */
 };
 
 /* --- redis_table.c: a command packed as n x (size u32 | argument) */
@@ -163,6 +168,7 @@ struct redis_parts {
     enum redis_type type;
     uint32_t count; /* sequences */
     struct redis_seq seqs[REDIS_SEQS_MAX];
+    uint64_t next_expiry; /* of a field; 0: none has one */
 };
 struct redis_value {
     enum redis_type type;
@@ -171,9 +177,10 @@ struct redis_value {
     uint64_t expires;         /* wall ms, 0: never */
     uint64_t revision;
     bool is_changed;
-    bool was_absent;      /* a command has found no value, so the present one is new */
-    uint32_t event_count; /* of edit->events: a rollback of the value also discards its events */
-    uint64_t visits;      /* entries that were read: the work of a script's command */
+    bool has_expired_fields; /* they were removed here, but that is no change yet */
+    bool was_absent;         /* a command has found no value, so the present one is new */
+    uint32_t event_count;    /* of edit->events: a rollback of the value also discards its events */
+    uint64_t visits;         /* entries that were read: the work of a script's command */
 };
 /* redis_is_sound tells whether bytes from outside are a value of a type. */
 bool redis_is_sound(const struct redis_call *call, enum redis_type type, struct slice body);
@@ -231,15 +238,23 @@ void redis_scan(struct redis_call *call, enum redis_type type,
 void redis_lot(struct redis_call *call, enum redis_type type, unsigned with,
                void (*tell)(struct redis_call *call, struct slice item));
 
-/* --- redis_hash.c */
-/* Checks the arguments `FIELDS count ...`, which begin at index `at`, have `width` words for each
- * field and end the command. False: an error is replied. */
-bool hash_arg_fields(struct redis_call *call, uint32_t at, uint32_t width);
-
-/* --- redis_set.c */
-/* redis_remove_named removes the members or fields that a command names, and replies their count.
- */
-void redis_remove_named(struct redis_call *call, enum redis_type type);
+/* --- redis_hash_expiry.c */
+/* The sequences of a hash. Without expiring fields, only the first is stored. */
+enum { HASH_FIELDS, HASH_EXPIRIES, HASH_SCHEDULE, HASH_SEQS };
+/* Sets or, with 0, removes the expiry of an existing field. Returns whether that is a change. */
+bool hash_set_expiry(struct redis_parts *hash, struct slice field, uint64_t expiry);
+/* Removes a field and its expiry. Returns whether it existed. */
+bool hash_drop(struct redis_parts *hash, struct slice field);
+/* Returns the earliest expiry in the schedule, or 0. */
+uint64_t hash_first_expiry(const struct redis_parts *hash);
+/* Returns whether the three sequences of a hash from outside agree. */
+bool hash_is_sound(const struct redis_parts *hash);
+/* Returns whether a value may get expiring fields. False: an error is replied. */
+bool hash_may_expire(struct redis_call *call);
+/* Returns the value's earliest field expiry, or 0. */
+uint64_t hash_next_expiry(const struct redis_value *value);
+/* Removes the fields that have expired. That changes the value only if the caller `writes`. */
+void hash_expire(struct redis_call *call, bool writes);
 
 /* --- redis_reply.c */
 void reply_text(struct redis_call *call, const char *bytes); /* as it is */
@@ -281,10 +296,21 @@ enum {
     OPTION_WITHVALUES = 16384,
     OPTION_POSITIVE = 32768, /* to redis_when: only times from now on */
     OPTION_IFEQ = 65536,
+    OPTION_FNX = 131072,
+    OPTION_FXX = 262144,
+    OPTION_NOT_NEGATIVE = 524288, /* to redis_when */
     OPTIONS_TIME = OPTION_EX | OPTION_PX | OPTION_EXAT | OPTION_PXAT,
 };
 /* redis_option returns the bit of a word, 0: it is none of these. */
 unsigned redis_option(struct slice text);
+/* Reads the conditions NX, XX, GT and LT of an expiry, from argument 3 up to `end`. False: an error
+ * is replied. */
+bool redis_expiry_conditions(struct redis_call *call, uint32_t end, unsigned *has);
+/* Returns whether those conditions let the expiry `old`, 0 for none, become `when`. */
+bool redis_expiry_is_allowed(unsigned has, uint64_t old, uint64_t when);
+/* Checks the arguments `FIELDS count ...`, which begin at index `at`, have `width` words for each
+ * field and end the command. False: an error is replied. */
+bool redis_arg_fields(struct redis_call *call, uint32_t at, uint32_t width);
 /* redis_when reads a time that is meant as one of OPTIONS_TIME; false: an error is replied. */
 bool redis_when(struct redis_call *call, uint32_t index, unsigned unit, uint64_t *wall_ms);
 

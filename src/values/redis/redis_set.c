@@ -20,23 +20,18 @@ void redis_cmd_sadd(struct redis_call *call)
     reply_number(call, count);
 }
 
-void redis_remove_named(struct redis_call *call, enum redis_type type)
+void redis_cmd_srem(struct redis_call *call)
 {
     struct redis_parts parts;
     int64_t count = 0;
 
-    if (!redis_open(call, type, &parts))
+    if (!redis_open(call, REDIS_SET, &parts))
         return;
     for (uint32_t i = 2; i < call->count; i++)
         count += redis_seq_drop(&parts.seqs[0], call->args[i]);
     if (count > 0)
         redis_close(call, &parts);
     reply_number(call, count);
-}
-
-void redis_cmd_srem(struct redis_call *call)
-{
-    redis_remove_named(call, REDIS_SET);
 }
 
 void redis_cmd_sismember(struct redis_call *call)

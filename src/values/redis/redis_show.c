@@ -13,15 +13,13 @@ bool redis_show(struct slice body, const struct redis_edit *edit, struct buffer 
         [REDIS_ZSET] = {{"zrange", "", "0", "-1", "withscores"}},
         [REDIS_STREAM] = {{"xrange", "", "-", "+"}},
     };
-    struct redis_value value = {.body = body};
+    struct redis_value value = {.type = redis_type_of(body), .body = body};
     struct redis_call call = {.edit = edit, .value = &value, .is_resp3 = true, .reply = reply};
     struct slice args[5];
     struct writer out = writer_local(64);
 
-    if (body.size == 0 || body.data[0] >= REDIS_STRING || !SHOWS[body.data[0]].words[0] ||
-        redis_has_chunks(body))
+    if (value.type == REDIS_NONE || redis_has_chunks(body))
         return false;
-    value.type = (enum redis_type)body.data[0];
     while (call.count < 5 && SHOWS[value.type].words[call.count]) {
         args[call.count] = slice_text(SHOWS[value.type].words[call.count]);
         call.count++;

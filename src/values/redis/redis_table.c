@@ -133,6 +133,11 @@ void redis_call_make(struct redis_call *call)
     const struct redis_command *command = table_command(call->args[0]);
 
     call->changes += command && command->writes;
+    /* A working copy must equal the stored value, because its script has a clock of its own. */
+    call->keeps_expired = (command && command->run == redis_cmd_drafted) ||
+                          (call->keeps_expired && command && command->run == redis_cmd_pexpiretime);
+    if (!call->keeps_expired)
+        hash_expire(call, command && command->writes);
     call->value->was_absent |= call->value->type == REDIS_NONE;
     if (!command)
         reply_error(call,

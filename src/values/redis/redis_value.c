@@ -3,7 +3,8 @@
  *   type u8 | sequences x (size u32 | sequence) | its pages, if it is large (redis_page.c)
  *
  * a set, a hash and a list have one; a sorted set has two, by member and by score
- * (redis_zset.c), a stream four (redis_stream.h).
+ * (redis_zset.c), a stream four (redis_stream.h). A hash with expiring fields has three
+ * (redis_hash_expiry.c), and begins with REDIS_EXPIRING_HASH | earliest expiry u64.
  *
  * It is taken apart for the first command that looks into it, and put together behind the last: a
  * step costs what it changes, however many there are. */
@@ -82,6 +83,31 @@ bool redis_is(struct redis_call *call, enum redis_type type)
 static const uint8_t VALUE_SEQS[REDIS_TYPES] = {
     [REDIS_LIST] = 1, [REDIS_SET] = 1, [REDIS_HASH] = 1, [REDIS_ZSET] = 2, [REDIS_STREAM] = 4};
 
+enum redis_type redis_type_of(struct slice body)
+{
+    uint8_t type = body.size > 0 ? body.data[0] : REDIS_NONE;
+
+    return type == REDIS_EXPIRING_HASH ? REDIS_HASH
+           : type < REDIS_STRING       ? (enum redis_type)type
+                                       : REDIS_NONE;
+}
+
+uint64_t redis_next_expiry(struct slice body)
+{
+    return body.size > 8 && body.data[0] == REDIS_EXPIRING_HASH ? bytes_load_u64(body.data + 1) : 0;
+}
+
+/* Skips the bytes before the sequences of a value, and returns how many sequences it has. */
+static uint32_t value_skip_head(struct reader *in)
+{
+    uint8_t type = read_u8(in);
+
+    if (type != REDIS_EXPIRING_HASH)
+        return type < REDIS_TYPES ? VALUE_SEQS[type] : 0;
+    (void)read_u64(in);
+    return HASH_SEQS;
+}
+
 /* Takes a value apart; SLICE_NONE: an empty one. */
 static bool value_read(const struct redis_call *call, enum redis_type type, struct slice body,
                        struct redis_parts *parts)
@@ -92,8 +118,11 @@ static bool value_read(const struct redis_call *call, enum redis_type type, stru
     bool is_good = true;
 
     *parts = (struct redis_parts){.type = type, .count = VALUE_SEQS[type]};
-    if (body.size > 0)
-        is_good = read_u8(&in) == type;
+    if (body.size > 0) {
+        parts->count = value_skip_head(&in);
+        parts->next_expiry = redis_next_expiry(body);
+        is_good = redis_type_of(body) == type;
+    }
     for (uint32_t i = 0; i < parts->count && body.size > 0; i++)
         seqs[i] = read_slice(&in, read_u32(&in));
     if (reader_left(&in) > 0 && call->edit->chunks)
@@ -131,6 +160,8 @@ bool redis_is_sound(const struct redis_call *call, enum redis_type type, struct 
             return false;
     if (type == REDIS_STREAM)
         return stream_is_valid(&(struct stream){.call = &unmetered, .parts = parts});
+    if (type == REDIS_HASH)
+        return parts.count == 1 || hash_is_sound(&parts);
     return type != REDIS_ZSET || zset_is_sound(&parts);
 }
 
@@ -147,20 +178,22 @@ bool redis_open(struct redis_call *call, enum redis_type type, struct redis_part
     } else if (value->type != REDIS_NONE) {
         value->parts = *parts;
     }
-    for (uint32_t i = 0; i < parts->count; i++)
+    for (uint32_t i = 0; i < REDIS_SEQS_MAX; i++)
         parts->seqs[i].call = call;
     return true;
 }
 
 static struct slice value_write(const struct redis_call *call, struct redis_parts *parts)
 {
-    size_t size = 1 + redis_pages_size(redis_pages_count(parts));
+    size_t size = (parts->next_expiry ? 9 : 1) + redis_pages_size(redis_pages_count(parts));
     struct writer out;
 
     for (uint32_t i = 0; i < parts->count; i++)
         size += 4 + redis_seq_size(&parts->seqs[i]);
     out = writer_over(redis_room(call, size), size);
-    write_u8(&out, (uint8_t)parts->type);
+    write_u8(&out, parts->next_expiry ? REDIS_EXPIRING_HASH : (uint8_t)parts->type);
+    if (parts->next_expiry)
+        write_u64(&out, parts->next_expiry);
     for (uint32_t i = 0; i < parts->count; i++) {
         write_u32(&out, (uint32_t)redis_seq_size(&parts->seqs[i]));
         redis_seq_write(&parts->seqs[i], &out);
@@ -174,6 +207,10 @@ void redis_close(struct redis_call *call, struct redis_parts *parts)
     if (parts->seqs[0].count == 0 && parts->type != REDIS_STREAM) {
         redis_drop(call);
         return;
+    }
+    if (parts->type == REDIS_HASH) {
+        parts->next_expiry = hash_first_expiry(parts);
+        parts->count = parts->next_expiry ? HASH_SEQS : 1;
     }
     redis_put(call, parts->type, SLICE_NONE);
     call->value->parts = *parts;
@@ -213,11 +250,11 @@ void redis_list_chunks(struct slice body, void (*tell)(void *context, const uint
                        void *context)
 {
     struct reader in = reader_over(body);
-    uint8_t type = read_u8(&in);
+    uint32_t count = value_skip_head(&in);
 
-    for (uint32_t i = 0; type < REDIS_TYPES && i < VALUE_SEQS[type]; i++)
+    for (uint32_t i = 0; i < count; i++)
         (void)read_slice(&in, read_u32(&in));
-    while (type < REDIS_TYPES && reader_left(&in) > 0) {
+    while (count > 0 && reader_left(&in) > 0) {
         struct slice name = read_slice(&in, CHUNK_NAME_SIZE);
 
         (void)read_u32(&in);
@@ -229,12 +266,12 @@ void redis_list_chunks(struct slice body, void (*tell)(void *context, const uint
 uint64_t redis_weight(struct slice body)
 {
     struct reader in = reader_over(body);
-    uint8_t type = read_u8(&in);
+    uint32_t count = value_skip_head(&in);
     uint64_t weight = 0;
 
-    if (type >= REDIS_TYPES || VALUE_SEQS[type] == 0)
+    if (count == 0)
         return body.size;
-    for (uint32_t i = 0; i < VALUE_SEQS[type]; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         struct reader seq = reader_over(read_slice(&in, read_u32(&in)));
 
         for (uint32_t boxes = read_u32(&seq); boxes > 0 && !seq.is_bad; boxes--) {
@@ -267,8 +304,7 @@ enum status redis_inline_chunks(const struct redis_edit *edit, struct slice *bod
 
     if (!redis_has_chunks(*body))
         return STATUS_OK;
-    if (body->data[0] >= REDIS_STRING ||
-        !value_read(&call, (enum redis_type)body->data[0], *body, &parts))
+    if (!value_read(&call, redis_type_of(*body), *body, &parts))
         return STATUS_CORRUPT;
     for (uint32_t i = 0; i < parts.count; i++)
         for (uint32_t k = 0; k < parts.seqs[i].box_count; k++)

@@ -2,6 +2,7 @@
  * must not change. Different values may share a hash, because every candidate is read and checked.
  */
 #include "hash.h"
+#include "redis.h"
 #include "sql_private.h"
 
 #define NUMBER_SIZE_MAX 400u
@@ -87,7 +88,8 @@ void sql_index_hashes(struct slice object, struct slice field, sql_index_visit *
             struct sql_json json;
 
             sql_json_init(&json);
-            if (value->kind == CRDT_REDIS && sql_json_redis(&json, value->body))
+            if (value->kind == CRDT_REDIS && redis_next_expiry(value->body) == 0 &&
+                sql_json_redis(&json, value->body, 0))
                 index_document(buffer_slice(&json.text), field, visit, context);
             else
                 visit(context, SQL_INDEX_ANY);

@@ -308,6 +308,18 @@ static void document_defer(struct sql_extractor *x, struct slice name)
         x->status = STATUS_TOO_LARGE;
 }
 
+/* Limits the time for which the part is valid, by the earliest expiry of a hash's fields. Later
+ * expiries are unknown, so after that one it is valid only now. */
+static void extractor_note_fields(struct sql_extractor *x, uint64_t expiry)
+{
+    uint64_t now = x->source->wall_ms, until = expiry > now ? expiry : now + 1;
+
+    if (expiry != 0 && until < x->header.until_ms)
+        x->header.until_ms = until;
+    if (expiry != 0 && expiry <= now)
+        x->header.from_ms = now;
+}
+
 /* Makes the decoded row what a client would see. Returns false if nothing in it is live. */
 static bool extractor_show(struct sql_extractor *x)
 {
@@ -323,6 +335,8 @@ static bool extractor_show(struct sql_extractor *x)
             x->header.until_ms = expires;
         if (expires <= now && expires > x->header.from_ms)
             x->header.from_ms = expires;
+        if (object->values[i].kind == CRDT_REDIS)
+            extractor_note_fields(x, redis_next_expiry(object->values[i].body));
     }
     if (may_expire)
         (void)crdt_object_expire(object, now);
@@ -374,7 +388,7 @@ static void document_begin(struct sql_extractor *x, struct slice name)
         else if (redis_has_chunks(x->winner.body))
             document_defer(x, name);
         else
-            document_put_json(x, sql_json_redis(&x->json, x->winner.body));
+            document_put_json(x, sql_json_redis(&x->json, x->winner.body, x->source->wall_ms));
     } else {
         if (x->winner.kind < CRDT_END && !sql_value_number(object, x->winner.kind, &value))
             value = (struct sql_cell){.type = SQLITE_TEXT, .bytes = x->winner.body};

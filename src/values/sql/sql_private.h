@@ -305,7 +305,7 @@ bool sql_json_begin(struct sql_json *json, enum crdt_kind kind);
 bool sql_json_element(struct sql_json *json, struct slice path, const struct crdt_object *object);
 bool sql_json_end(struct sql_json *json);
 /* Replaces the text by that of a Redis collection without chunks. */
-bool sql_json_redis(struct sql_json *json, struct slice body);
+bool sql_json_redis(struct sql_json *json, struct slice body, uint64_t wall_ms);
 /* Reads a counter, flag or HyperLogLog. Returns false for other types. */
 bool sql_value_number(const struct crdt_object *object, enum crdt_kind kind, struct sql_cell *cell);
 bool sql_is_hash(const struct crdt_value *value);

@@ -188,10 +188,10 @@ static void *json_allocate(void *context, size_t size)
     return allocation->data;
 }
 
-bool sql_json_redis(struct sql_json *json, struct slice body)
+bool sql_json_redis(struct sql_json *json, struct slice body, uint64_t wall_ms)
 {
     struct allocation *first = NULL;
-    struct redis_edit edit = {.alloc = json_allocate, .context = &first};
+    struct redis_edit edit = {.wall_ms = wall_ms, .alloc = json_allocate, .context = &first};
     struct buffer reply = {.max = SQL_VALUE_MAX};
     bool is_ok;
 

@@ -26,6 +26,8 @@ static struct {
 } pages[PAGES_MAX];
 static uint64_t page_count;
 size_t call_written, call_roomed;
+uint64_t call_now = CALL_NOW;
+bool call_is_together;
 uint32_t call_fetched, call_looked;
 
 static bool page_read(void *context, const uint8_t name[CHUNK_NAME_SIZE], struct slice *bytes)
@@ -85,6 +87,8 @@ void call_new(void)
     free(value);
     value = NULL;
     call_pages(0);
+    call_now = CALL_NOW;
+    call_is_together = true;
     seed = 0;
     is_resp3 = false;
 }
@@ -140,7 +144,8 @@ const char *call_exec(void)
     struct dot dot = {CRDT_SHOWN_ACTOR, 10 + ++turn};
     struct redis_edit edit = {.steps = slice_of(steps.data, steps.size),
                               .chunks = &beside,
-                              .wall_ms = CALL_NOW,
+                              .wall_ms = call_now,
+                              .may_expire_fields = call_is_together,
                               .seed = seed,
                               .alloc = call_room};
     struct buffer answers;

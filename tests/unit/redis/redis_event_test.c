@@ -18,6 +18,7 @@ static void *event_alloc(void *context, size_t size)
     return &arena[at];
 }
 
+static uint64_t now = 5000;
 static struct crdt_object object;
 static size_t used; /* of the arena, which holds the value */
 
@@ -29,8 +30,11 @@ static const char *events_after(const char *commands)
     struct buffer steps, answers;
     struct slice args[12];
     size_t count = 0, size = 0;
-    struct redis_edit edit = {
-        .wall_ms = 5000, .events = &events, .alloc = event_alloc, .context = &used};
+    struct redis_edit edit = {.wall_ms = now,
+                              .may_expire_fields = true,
+                              .events = &events,
+                              .alloc = event_alloc,
+                              .context = &used};
 
     buffer_init(&steps, 4096);
     buffer_init(&answers, 4096);
@@ -99,4 +103,14 @@ TEST(test_events_of_conditional_commands)
     assert_string_equal(events_of("set k ex;set k b ifeq ex;set k c ifeq b px 9;delifeq k c"),
                         "set set set expire del");
     assert_string_equal(events_of("hset k f 1;hgetdel k fields 1 f"), "hset hdel del");
+}
+
+TEST(test_events_of_expiring_fields)
+{
+    assert_string_equal(events_of("hsetex k px 5 fields 2 a 1 b 1;hpersist k fields 1 a;"
+                                  "hexpire k 1 fields 1 a;hgetex k px 0 fields 1 a"),
+                        "hset hexpire hpersist hexpire hexpired");
+    now += 5;
+    assert_string_equal(events_after("hlen k;hset k c 1"), "hexpired del hset");
+    now -= 5;
 }

@@ -275,7 +275,9 @@ static void crdt_redis(struct edge_answer *answer, const struct result *result)
 {
     const struct result_value *value = &result->values[0];
     bool *is_long = &answer->slot->has_long_reals;
-    json_t *body, *held = result->value_count > 0 ? edge_redis_value(value->body, is_long) : NULL;
+    uint64_t wall_ms = answer->slot->at_ms ? answer->slot->at_ms : answer->edge->wall_ms;
+    json_t *body,
+        *held = result->value_count > 0 ? edge_redis_value(value->body, wall_ms, is_long) : NULL;
 
     if (!held) {
         edge_answer_problem(answer, result, PROBLEM_TOO_LARGE,

@@ -120,10 +120,10 @@ static void *redis_room_new(void *context, size_t size)
     return room->bytes;
 }
 
-json_t *edge_redis_value(struct slice body, bool *is_long)
+json_t *edge_redis_value(struct slice body, uint64_t wall_ms, bool *is_long)
 {
     struct redis_rooms *rooms = NULL;
-    struct redis_edit edit = {.alloc = redis_room_new, .context = &rooms};
+    struct redis_edit edit = {.wall_ms = wall_ms, .alloc = redis_room_new, .context = &rooms};
     buffer_auto reply = {.max = EDGE_REPLY_MAX};
     struct reader in;
     json_t *json = NULL;

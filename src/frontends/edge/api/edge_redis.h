@@ -8,6 +8,6 @@
 
 /* edge_redis_value makes JSON of all that it holds; to be given back. NULL: it is too much.
  * It sets *is_long if a score needs EDGE_DIGITS_EXACT digits. */
-json_t *edge_redis_value(struct slice body, bool *is_long);
+json_t *edge_redis_value(struct slice body, uint64_t wall_ms, bool *is_long);
 
 #endif

@@ -529,14 +529,19 @@ static inline bool resp_is_ordered(const struct resp_call *call)
 }
 /* Returns whether the owner of the key executes this command. */
 bool resp_is_edit(const struct resp_call *call);
+/* Returns whether it has placement=together. */
+static inline bool resp_is_together(const struct resp_call *call)
+{
+    const struct edge_config *config = &call->conn->edge->config;
+
+    return config->together && config->together(config->context, resp_ns(call->resp));
+}
 /* Returns whether no peer runs an older release. Such a peer cannot join `together` namespaces. */
 static inline bool resp_is_upgraded(const struct resp_call *call)
 {
     const struct edge_config *config = &call->conn->edge->config;
 
-    return !config->upgraded ||
-           (config->together && config->together(config->context, resp_ns(call->resp))) ||
-           config->upgraded(config->context);
+    return !config->upgraded || resp_is_together(call) || config->upgraded(config->context);
 }
 /* Returns whether a command needs upgraded peers, and sets call->fault if some are not. An older
  * replica would skip a new kind of write when it applies a transaction that a newer one has begun.

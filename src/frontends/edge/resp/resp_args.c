@@ -285,7 +285,8 @@ bool resp_may_grow(const struct resp_command *command, const struct slice *args)
 {
     static const char names[] =
         " append bitfield bitop blmove brpoplpush copy decr decrby geoadd georadius "
-        "georadiusbymember geosearchstore getset hincrby hincrbyfloat hmset hset hsetnx incr "
+        "georadiusbymember geosearchstore getset hincrby hincrbyfloat hmset hset hsetex hsetnx "
+        "incr "
         "incrby incrbyfloat linsert lmove lpush lpushx lset mset msetex msetnx pfadd pfmerge "
         "psetex restore "
         "rpoplpush rpush rpushx sadd sdiffstore set setbit setex setnx setrange sinterstore sort "

@@ -19,7 +19,7 @@ bool resp_is_edit(const struct resp_call *call)
 
 bool resp_awaits_upgrade(struct resp_call *call)
 {
-    static const char *const names[] = {"delifeq", "hgetdel"};
+    static const char *const names[] = {"delifeq", "hgetdel", "hgetex", "hsetex"};
     bool is_new = resp_is_fcall(call->command); /* older peers do not store functions */
 
     if (call->command->scope != SCOPE_WRITE && !is_new)

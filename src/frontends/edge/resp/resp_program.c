@@ -262,9 +262,9 @@ static bool program_is_possible(struct resp_call *first)
     const struct resp *resp = first->resp;
 
     /* The sequencer does not report which keys a script has read, or refuse commands by name. */
-    return edge->config.together && edge->config.together(edge->config.context, resp_ns(resp)) &&
-           !resp->track && edge->wall_status == STATUS_OK && !resp_peer(edge)->was_isolated &&
-           !resp_is_full(resp) && resp_may_also(first, SCOPE_READ);
+    return resp_is_together(first) && !resp->track && edge->wall_status == STATUS_OK &&
+           !resp_peer(edge)->was_isolated && !resp_is_full(resp) &&
+           resp_may_also(first, SCOPE_READ);
 }
 
 /* Returns whether a program is worth trying for a command. */

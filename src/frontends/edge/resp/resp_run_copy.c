@@ -147,7 +147,7 @@ static uint64_t copy_time(struct slice reply)
                : 0;
 }
 
-bool resp_run_fetched(struct resp_run *run, struct slice reply)
+bool resp_run_fetched(const struct resp_call *call, struct resp_run *run, struct slice reply)
 {
     struct run_key *key = &run->keys[run->asked];
     const uint8_t *line_end = reply.size > 0 ? memchr(reply.data, '\n', reply.size) : NULL;
@@ -162,7 +162,7 @@ bool resp_run_fetched(struct resp_run *run, struct slice reply)
         size_t rest = reply.size - (size_t)(line_end + 1 - reply.data);
 
         key->copy = redis_copy_new(slice_of(line_end + 1, rest > 2 ? rest - 2 : 0), run->expiry,
-                                   run->wall_ms, run->default_expiry);
+                                   run->wall_ms, run->default_expiry, resp_is_together(call));
         key->copied_size = key->steps.size;
     }
     key->has_no_copy = !key->copy;
