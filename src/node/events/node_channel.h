@@ -14,6 +14,7 @@ struct node_note {
     char ns[NS_SIZE_MAX];
     uint8_t ns_size;
     bool is_keys;   /* it is for LISTEN_KEYS alone */
+    uint8_t waits;  /* ticks for which its subscriptions may still wait for the watch to go live */
     uint64_t watch; /* id; 0: none runs */
 };
 

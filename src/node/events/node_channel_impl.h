@@ -29,6 +29,8 @@ bool node_listen_has_subscribers(const struct node *node);
 bool node_notes_want(struct node *node, const struct op *op);
 /* node_notes_keys has them told to LISTEN_KEYS; false: there is no room. */
 bool node_notes_keys(struct node *node, struct slice ns);
+/* Returns whether a subscription must wait, because changes could still be missed. */
+bool node_notes_delays(const struct node *node, const struct op *op);
 /* node_notes_rest ends what nobody listens to. */
 void node_notes_rest(struct node *node);
 /* node_notes_publish delivers the events of one change to the subscribers at this peer. */
@@ -41,6 +43,7 @@ void node_notes_reply(struct node *node, const struct op *op, ticket asker);
 /* node_listen_delay keeps an OP_SUBSCRIBE or OP_NOTIFY until node_listen_resume. False: no memory
  * or too many, and the caller answers it at once. */
 bool node_listen_delay(struct node *node, const struct op *op, ticket asker);
+/* Answers the requests that need not wait any longer. */
 void node_listen_resume(struct node *node);
 
 /* node_event_class returns the NOTIFY_* bit of an event, or 0 if the number is that of no event. */

@@ -372,7 +372,9 @@ bool node_listen_delay(struct node *node, const struct op *op, ticket asker)
 
 void node_listen_resume(struct node *node)
 {
-    list_drain (struct listen_delayed, delayed, &node->state.channels->delayed, in_delayed) {
+    list_each_safe (struct listen_delayed, delayed, &node->state.channels->delayed, in_delayed) {
+        if (node_notes_delays(node, &delayed->op))
+            continue;
         if (delayed->op.kind == OP_NOTIFY)
             node_notes_reply(node, &delayed->op, delayed->ticket);
         else
@@ -385,8 +387,7 @@ void node_listen(struct node *node, const struct op *op, ticket asker)
 {
     bool is_watched = !op->subscribe.is_subscribe || listen_watch_keys(node, op);
 
-    if (!is_watched || op->subscribe.databases.size == 0 ||
-        node->state.channels->confirm_until == 0)
+    if (!is_watched || !node_notes_delays(node, op))
         listen_serve(node, op, asker, is_watched);
     else if (!node_listen_delay(node, op, asker))
         listen_serve(node, op, asker, false);

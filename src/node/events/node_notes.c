@@ -17,6 +17,7 @@
 #define NOTES_WANTED_MAX 4096u /* bytes of the list of namespaces in NOTIFY_ASK */
 #define NOTES_TICK_US INSTANT_S(1)
 #define NOTES_FLUSH_TICKS 5u
+#define NOTES_WAIT_TICKS 2u /* for a watch to go live. Then tracking starts anyway. */
 #define NOTES_CHANNELS (NOTIFY_KEYSPACE | NOTIFY_KEYEVENT)
 
 static const struct {
@@ -134,6 +135,10 @@ void node_notes_tick(struct node *node)
 {
     if (node->place && ++node->state.channels->tick_count % NOTES_FLUSH_TICKS == 0)
         notes_flush_tracking(node);
+    array_each (struct node_note, note, node->state.channels->notes,
+                node->state.channels->note_count)
+        note->waits = note->waits > 0 ? note->waits - 1 : 0;
+    node_listen_resume(node);
     node->state.channels->is_ticking = false;
     notes_update(node);
     node_notify_renew(node);
@@ -211,12 +216,25 @@ bool node_notes_want(struct node *node, const struct op *op)
 
 bool node_notes_keys(struct node *node, struct slice ns)
 {
-    static const struct node_note wanted = {.is_keys = true};
+    static const struct node_note wanted = {.is_keys = true, .waits = NOTES_WAIT_TICKS};
 
     if (!notes_begin(node, &wanted, ns))
         return false;
     notes_update(node);
     return true;
+}
+
+bool node_notes_delays(const struct node *node, const struct op *op)
+{
+    const struct node_channels *channels = node->state.channels;
+
+    if (op->kind == OP_NOTIFY || op->subscribe.listen != LISTEN_KEYS)
+        return channels->confirm_until != 0 &&
+               (op->kind == OP_NOTIFY || op->subscribe.databases.size > 0);
+    array_each (const struct node_note, note, channels->notes, channels->note_count)
+        if (note->is_keys && slice_equal(notes_ns(note), op->ns))
+            return op->subscribe.is_subscribe && note->waits > 0;
+    return false;
 }
 
 void node_notes_rest(struct node *node)
@@ -227,7 +245,8 @@ void node_notes_rest(struct node *node)
     for (uint32_t i = 0; i < channels->note_count; i++) {
         struct node_note note = channels->notes[i];
 
-        if (note.is_keys ? node_listen_count(node, LISTEN_KEYS, notes_ns(&note)) > 0
+        if (note.is_keys ? node_listen_count(node, LISTEN_KEYS, notes_ns(&note)) > 0 ||
+                               (note.waits > 0 && channels->delayed_count > 0)
                          : channels->by_client.count + channels->delayed_count > 0)
             channels->notes[left++] = note;
         else
@@ -330,10 +349,13 @@ void node_notes_publish(struct node *node, struct slice ns, struct slice key, st
 /* A namespace that has become strong keeps its watch until the next tick. */
 void node_notes_tell(struct node *node, uint64_t watch, const struct result *result)
 {
-    const struct node_channels *channels = node->state.channels;
+    struct node_channels *channels = node->state.channels;
     enum key_event event = notes_event(result);
 
-    array_each (const struct node_note, note, channels->notes, channels->note_count) {
+    array_each (struct node_note, note, channels->notes, channels->note_count) {
+        /* A watch can go live while it is being started, before the note has its id. */
+        if (result->watch.event == WATCH_READY && (note->watch == watch || note->watch == 0))
+            note->waits = 0;
         if (note->watch != watch)
             continue;
         if (note->is_keys)
@@ -345,4 +367,6 @@ void node_notes_tell(struct node *node, uint64_t watch, const struct result *res
                  node_notify_is_new_expiry(node, notes_ns(note), result))
             notes_publish(node, note, result->watch.key, (uint8_t)event);
     }
+    if (result->watch.event == WATCH_READY)
+        node_listen_resume(node);
 }

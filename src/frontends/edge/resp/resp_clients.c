@@ -459,13 +459,10 @@ static enum resp_verdict client_tracking_info(struct resp_call *call)
     static const struct {
         unsigned mode;
         const char *word;
-    } flags[] = {{TRACK_ON, "on"},
-                 {TRACK_ALL, "bcast"},
-                 {TRACK_ASKED, "optin"},
-                 {TRACK_UNLESS, "optout"},
-                 {TRACK_YES, "caching-yes"},
-                 {TRACK_NO, "caching-no"},
-                 {TRACK_BROKEN, "broken_redirect"}};
+    } flags[] = {{TRACK_ON, "on"},           {TRACK_ALL, "bcast"},
+                 {TRACK_ASKED, "optin"},     {TRACK_UNLESS, "optout"},
+                 {TRACK_YES, "caching-yes"}, {TRACK_NO, "caching-no"},
+                 {TRACK_NOLOOP, "noloop"},   {TRACK_BROKEN, "broken_redirect"}};
     struct resp_track_state track = resp_track_state(call->resp);
     unsigned modes = track.modes;
     struct reader in = reader_over(track.prefixes), ahead = in;

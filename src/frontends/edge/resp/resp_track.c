@@ -421,16 +421,15 @@ static bool track_options(struct resp_call *call, struct resp_track *track)
             track->modes |= TRACK_ASKED;
         } else if (resp_is_word(word, "optout")) {
             track->modes |= TRACK_UNLESS;
+        } else if (resp_is_word(word, "noloop")) {
+            track->modes |= TRACK_NOLOOP;
         } else if (resp_is_word(word, "redirect") && i + 1 < call->count) {
             is_good = track_redirect(call, call->args[++i], &track->redirect);
         } else if (resp_is_word(word, "prefix") && i + 1 < call->count) {
             has_prefix = true;
             is_good = track_add_prefix(call, &track->prefixes, call->args[++i]);
         } else {
-            return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
-                               resp_is_word(word, "noloop") ? "NOLOOP is not supported: a client's "
-                                                              "own changes are reported to it too"
-                                                            : "syntax error");
+            return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "syntax error");
         }
     }
     if (is_good && (track->modes & TRACK_ALL) && !has_prefix && track->prefixes.size == 0)

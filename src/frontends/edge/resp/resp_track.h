@@ -5,12 +5,13 @@
 #include "resp.h"
 
 #define TRACK_ON 1u
-#define TRACK_ALL 2u     /* BCAST: all keys, or those that begin so */
-#define TRACK_ASKED 4u   /* OPTIN: what is read after CLIENT CACHING YES */
-#define TRACK_UNLESS 8u  /* OPTOUT: but what is read after CLIENT CACHING NO */
-#define TRACK_YES 16u    /* CLIENT CACHING YES applies to the present command */
-#define TRACK_NO 32u     /* CLIENT CACHING NO does */
-#define TRACK_BROKEN 64u /* the client of REDIRECT has disconnected */
+#define TRACK_ALL 2u      /* BCAST: all keys, or those that begin so */
+#define TRACK_ASKED 4u    /* OPTIN: what is read after CLIENT CACHING YES */
+#define TRACK_UNLESS 8u   /* OPTOUT: but what is read after CLIENT CACHING NO */
+#define TRACK_YES 16u     /* CLIENT CACHING YES applies to the present command */
+#define TRACK_NO 32u      /* CLIENT CACHING NO does */
+#define TRACK_BROKEN 64u  /* the client of REDIRECT has disconnected */
+#define TRACK_NOLOOP 128u /* only reported: a watch does not know who has changed a key */
 
 struct resp_track_state {
     unsigned modes;        /* TRACK_* */

@@ -121,12 +121,24 @@ TEST(test_everything_that_begins_so)
     client_close(&client);
 }
 
+TEST(test_noloop_is_accepted_and_hides_no_change)
+{
+    struct client client;
+
+    track(&client, "CLIENT TRACKING ON NOLOOP");
+    get(&client, "GET page");
+    changes(&client, "page");
+    redis_hears(&client, PAGE);
+    assert_false(redis_ask(&client, "CLIENT TRACKINGINFO"));
+    assert_non_null(strstr(client_take(&client), "~2\r\n$2\r\non\r\n$6\r\nnoloop\r\n"));
+    client_close(&client);
+}
+
 TEST(test_on_and_off)
 {
     static const char *const wrong[] = {"",
                                         " MAYBE",
                                         " ON REDIRECT 5",
-                                        " ON NOLOOP",
                                         " ON PREFIX a",
                                         " ON OPTIN OPTOUT",
                                         " ON BCAST OPTIN",

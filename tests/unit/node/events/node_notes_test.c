@@ -120,8 +120,8 @@ TEST(test_nobody_watches_for_nobody)
     net_delete(net);
 }
 
-/* Those who keep what they read (CLIENT TRACKING) need no settings, and hear when changes may have
- * been missed: here from before the watch was live. */
+/* Those who keep what they read (CLIENT TRACKING) need no settings. Their subscription waits until
+ * the watch is live, so nothing has to be invalidated then. */
 TEST(test_keys_of_a_namespace)
 {
     struct net *net = net_formed(4, 3);
@@ -133,8 +133,8 @@ TEST(test_keys_of_a_namespace)
                     .subscribe.names = channel_name("n")};
     ticket listener = net_ask(net, 0, &op);
 
-    net_run(net, 3000);
-    assert_int_equal(channel_heard(net, listener, "n", ""), 1);
+    net_run(net, 100);
+    assert_int_equal(channel_heard(net, listener, "n", ""), 0);
     (void)net_put(net, 0, "cart", "1");
     net_run(net, 50);
     assert_int_equal(channel_heard(net, listener, "n", "cart"), 1);
@@ -249,7 +249,7 @@ TEST(test_an_isolated_peer_invalidates_tracked_keys)
     ticket listener = net_ask(net, 0, &op);
 
     net_run(net, 10000);
-    assert_int_equal(channel_heard(net, listener, "n", ""), 1); /* when the watch went live */
+    assert_int_equal(channel_heard(net, listener, "n", ""), 0);
     for (unsigned i = 1; i < 3; i++)
         net->cut[0][i] = net->cut[i][0] = true;
     net_run(net, 10000);
@@ -269,7 +269,7 @@ TEST(test_tracking_is_flushed_while_expiry_is_not_reported)
     ticket listener = net_ask(net, 0, &op);
 
     net_run(net, 20000);
-    assert_int_equal(channel_heard(net, listener, "n", ""), 1); /* when the watch went live */
+    assert_int_equal(channel_heard(net, listener, "n", ""), 0);
     net_kill(net, 2);
     net_run(net, 30000);
     assert_in_range(channel_heard(net, listener, "n", ""), 5, 8);
