@@ -158,8 +158,20 @@ enum sloppy_policy { SLOPPY_DEFAULT, SLOPPY_NO, SLOPPY_YES };
 /* A HISTORY message only informs, or asks for HISTORY_STORED once the policy is durable. */
 enum history_step { HISTORY_TELL, HISTORY_ASK, HISTORY_STORED };
 /* Which keys a namespace may delete to stay within its quota. */
-enum eviction_policy { EVICTION_NONE, EVICTION_ANY_KEY, EVICTION_TTL_ONLY };
-#define EVICTION_NAMES "noeviction", "allkeys-lru", "volatile-lru" /* as in Redis */
+enum eviction_policy {
+    EVICTION_NONE,
+    EVICTION_ANY_KEY,
+    EVICTION_TTL_ONLY,
+    /* Older peers do not know the others. Every even one evicts only keys with a TTL. */
+    EVICTION_ANY_LFU,
+    EVICTION_TTL_LFU,
+    EVICTION_ANY_RANDOM,
+    EVICTION_TTL_RANDOM,
+    EVICTION_SOONEST, /* so does this one */
+};
+#define EVICTION_NAMES /* as in Redis */                                                           \
+    "noeviction", "allkeys-lru", "volatile-lru", "allkeys-lfu", "volatile-lfu", "allkeys-random",  \
+        "volatile-random", "volatile-ttl"
 /* Where the keys of a strong namespace are stored (docs/internals/namespaces.md#placement). A
  * record has PLACEMENT_UNSET for `spread`. In a request, that value keeps the placement. */
 enum placement {
@@ -195,10 +207,18 @@ static inline bool space_is_together(const struct space_settings *settings)
  */
 #define SPACE_QUOTA_EVICTS (UINT64_C(1) << 63)
 #define SPACE_QUOTA_TTL_ONLY (UINT64_C(1) << 62) /* a quota with eviction is below this */
+/* A policy other than LRU also puts 0x39, 0x3a or 0x3b above a quota of these bits. */
+#define SPACE_QUOTA_BITS 56u
+#define SPACE_QUOTA_ORDERS 0x38u
 static inline uint64_t space_quota_word(const struct space_settings *settings)
 {
-    return settings->quota | (settings->eviction != EVICTION_NONE ? SPACE_QUOTA_EVICTS : 0) |
-           (settings->eviction == EVICTION_TTL_ONLY ? SPACE_QUOTA_TTL_ONLY : 0);
+    uint64_t order = (settings->eviction - 1u) / 2;
+
+    if (settings->eviction == EVICTION_NONE)
+        return settings->quota;
+    return settings->quota | SPACE_QUOTA_EVICTS |
+           (settings->eviction % 2 ? 0 : SPACE_QUOTA_TTL_ONLY) |
+           (order ? (SPACE_QUOTA_ORDERS + order) << SPACE_QUOTA_BITS : 0);
 }
 
 /* Settings of one namespace: last writer (larger stamp, then larger by) wins. The number of

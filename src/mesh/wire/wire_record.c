@@ -344,7 +344,8 @@ static bool wire_space_is_valid(const struct space_record *space)
                         : own->balance == 0) &&
            (has_sloppy ? own->sloppy >= SLOPPY_NO && own->sloppy <= SLOPPY_YES
                        : own->sloppy == 0) &&
-           own->eviction <= EVICTION_TTL_ONLY &&
+           own->eviction <= EVICTION_SOONEST &&
+           (own->eviction <= EVICTION_TTL_ONLY || own->quota >> SPACE_QUOTA_BITS == 0) &&
            own->quota < (own->eviction ? SPACE_QUOTA_TTL_ONLY : SPACE_QUOTA_EVICTS) &&
            has_quota == (space_quota_word(own) > 0);
 }
@@ -383,11 +384,17 @@ enum status wire_space_encode(const struct space_record *space, struct writer *o
 /* The inverse of space_quota_word. */
 static void wire_space_quota(uint64_t word, struct space_settings *own)
 {
+    uint64_t order = (word % SPACE_QUOTA_TTL_ONLY >> SPACE_QUOTA_BITS) - SPACE_QUOTA_ORDERS;
+
     own->quota = word;
     if (!(word & SPACE_QUOTA_EVICTS))
         return;
     own->eviction = word & SPACE_QUOTA_TTL_ONLY ? EVICTION_TTL_ONLY : EVICTION_ANY_KEY;
     own->quota = word % SPACE_QUOTA_TTL_ONLY;
+    if (order < 1 || order > 3 || own->eviction + 2 * order > EVICTION_SOONEST)
+        return;
+    own->eviction = (uint8_t)(own->eviction + 2 * order);
+    own->quota = word % (UINT64_C(1) << SPACE_QUOTA_BITS);
 }
 
 enum status wire_space_decode(struct slice record, struct space_record *space)

@@ -39,7 +39,7 @@ static enum status space_check_object_lock(const struct node *node, const struct
 /* Tells why settings cannot be, however empty the namespace is. PRECONDITION: it has some, and they
  * were for one that has none. UNSUPPORTED: everything is to be strong. BAD: eviction would free
  * no space, because the namespace keeps history. TYPE: see space_resets_placement. UNREACHABLE: see
- * node_clock_check. */
+ * node_clock_check. INCOMPLETE: an older peer could join, and would misread the eviction policy. */
 enum status node_space_check(struct node *node, const struct op *op)
 {
     bool is_default = slice_equal(op->ns, slice_text(SPACE_DEFAULT));
@@ -59,6 +59,10 @@ enum status node_space_check(struct node *node, const struct op *op)
         return STATUS_UNSUPPORTED;
     if (op->space.settings.eviction != EVICTION_NONE && space_will_keep_history(node, op))
         return STATUS_BAD;
+    if (op->space.settings.eviction > EVICTION_TTL_ONLY &&
+        !place_spaces_had_together(node->spaces) &&
+        op->space.settings.placement != PLACEMENT_TOGETHER)
+        return STATUS_INCOMPLETE;
     return space_check_object_lock(node, op);
 }
 
@@ -164,8 +168,8 @@ static struct space_settings space_merged(const struct node *node, const struct 
     own.sloppy = kept & SPACE_SLOPPY ? known.sloppy : own.sloppy;
     own.quota = op->space.changes_quota ? own.quota : known.quota;
     own.eviction = op->space.changes_eviction ? own.eviction : known.eviction;
-    if (own.eviction != EVICTION_NONE && own.quota >= SPACE_QUOTA_TTL_ONLY)
-        own.quota = SPACE_QUOTA_TTL_ONLY - 1;
+    if (own.eviction != EVICTION_NONE && own.quota >> SPACE_QUOTA_BITS != 0)
+        own.quota = (UINT64_C(1) << SPACE_QUOTA_BITS) - 1;
     own.set = (uint8_t)((own.set | kept) & ~SPACE_QUOTA);
     own.set |= space_quota_word(&own) ? SPACE_QUOTA : 0;
     return own;

@@ -32,7 +32,7 @@ enum evict_state {
 struct evict_entry {
     uint64_t id;    /* node_evict_id; 0: the slot is free */
     uint64_t bytes; /* of all its rows */
-    uint32_t used;  /* node_evict_clock at its last use */
+    uint32_t used;  /* node_evict_clock at its last use, or another rank (node_evict_use.c) */
     uint8_t state;  /* enum evict_state */
     bool is_victim; /* its eviction is in flight */
 };
@@ -81,6 +81,7 @@ struct quota_row {
     uint32_t partition;
     size_t before, after;
     bool is_evictable;
+    uint64_t expires_ms; /* of its new value; 0: never */
 };
 
 /* Returns the time in ticks. It wraps around, so only differences are meaningful. */
@@ -122,6 +123,9 @@ void node_evict_refill(struct node *node, struct evictor *evictor);
 
 /* --- node_evict_use.c */
 
+/* Returns `used` for a new entry, whose key was last used at the tick `used`. */
+uint32_t node_evict_rank(struct node *node, const struct evictor *evictor, uint32_t used,
+                         uint64_t expires_ms);
 /* Sends the uses that are waiting. */
 void node_evict_uses_send(struct node *node, struct node_quota *quota);
 void node_evict_uses_received(struct node *node, struct node_quota *quota, struct slice ids);

@@ -69,9 +69,11 @@ void node_evict_changed(struct node *node, struct node_quota *quota, const struc
     if (row->after > row->before && node_evict_excess(node, quota) > 0)
         node_evict_wake(node, evictor);
     if (!entry && row->after > 0 && !evictor->is_partial)
-        entry = keys_add(evictor, id, node_evict_clock(node));
+        entry = keys_add(evictor, id, node_evict_rank(node, evictor, node_evict_clock(node), 0));
     if (!entry)
         return;
+    if (evictor->policy == EVICTION_SOONEST && row->is_evictable)
+        entry->used = node_evict_rank(node, evictor, 0, row->expires_ms);
     bytes = entry->bytes + row->after > row->before ? entry->bytes + row->after - row->before : 0;
     state = store_name_is_element(name) ? (enum evict_state)entry->state
             : row->after == 0           ? EVICT_NO_ROOT
@@ -103,7 +105,9 @@ void node_evict_found(struct node *node, struct evictor *evictor, const struct q
         return;
     }
     if (!entry)
-        entry = keys_add(evictor, id, keys_written(node, object));
+        entry = keys_add(evictor, id,
+                         node_evict_rank(node, evictor, keys_written(node, object),
+                                         crdt_object_next_expiry(object, 0)));
     if (entry)
         node_evict_update(node, evictor, entry,
                           node_evict_allows(node, evictor, name, object) ? EVICT_ALLOWED

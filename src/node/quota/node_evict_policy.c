@@ -28,7 +28,8 @@ static bool policy_is_reserved(struct slice key)
 bool node_evict_allows(const struct node *node, const struct evictor *evictor, struct slice key,
                        const struct crdt_object *object)
 {
-    bool needs_ttl = evictor->policy == EVICTION_TTL_ONLY, has_value = false;
+    bool needs_ttl = evictor->policy % 2 == 0 || evictor->policy == EVICTION_SOONEST,
+         has_value = false;
 
     if (store_name_is_element(key) || policy_is_reserved(key))
         return false;

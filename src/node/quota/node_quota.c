@@ -267,6 +267,7 @@ static void quotas_row_queued(struct node *node, struct node_write *write, struc
                               const struct crdt_object *object)
 {
     write->is_evictable = node_evict_permits_row(node, row_key, object);
+    write->expires_ms = write->is_evictable ? crdt_object_next_expiry(object, 0) : 0;
 }
 
 static void quotas_space_changed(struct node *node, const struct space_record *record,

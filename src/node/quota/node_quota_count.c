@@ -32,8 +32,10 @@ void node_quota_stored(struct node *node, const struct node_write *write, struct
                        enum status status)
 {
     struct node_quota *quota = node_quota_of_row(node, row_key);
-    struct quota_row row = {
-        .key = row_key, .partition = write->partition, .is_evictable = write->is_evictable};
+    struct quota_row row = {.key = row_key,
+                            .partition = write->partition,
+                            .is_evictable = write->is_evictable,
+                            .expires_ms = write->expires_ms};
 
     if (!quota || status != STATUS_OK)
         return;

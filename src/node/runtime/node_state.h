@@ -125,6 +125,7 @@ struct node_write {
     bool is_copy;   /* fetched by anti-entropy: no client is about to read it */
     bool is_quiet;  /* of a key with one order: clients see no change */
 
+    uint64_t expires_ms;  /* of an evictable row */
     bool is_evictable;    /* the eviction policy of its namespace does not protect the key */
     bool is_collecting;   /* it deletes rows of `partition` for garbage collection */
     bool has_chunks;      /* the row or the one before it is a chunk or the root of chunks */

@@ -422,7 +422,7 @@ TEST(test_an_eviction_policy_needs_no_more_bytes_than_a_quota)
     size_t size = 0;
 
     space.settings.quota = 1000;
-    for (; space.settings.eviction <= EVICTION_TTL_ONLY; space.settings.eviction++) {
+    for (; space.settings.eviction <= EVICTION_SOONEST; space.settings.eviction++) {
         struct writer out = writer_over(bytes, sizeof(bytes));
 
         assert_int_equal(wire_space_encode(&space, &out), STATUS_OK);

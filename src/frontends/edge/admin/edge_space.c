@@ -142,7 +142,9 @@ static const char *space_set(struct space_settings *own, const char *name, const
 
         own->eviction = word > 0 ? word - 1 : EVICTION_NONE;
         own->set |= own->eviction != EVICTION_NONE ? SPACE_QUOTA : 0;
-        return word > 0 ? NULL : "\"noeviction\", \"allkeys-lru\" or \"volatile-lru\"";
+        return word > 0 ? NULL
+                        : "noeviction, allkeys-lru, volatile-lru, allkeys-lfu, volatile-lfu, "
+                          "allkeys-random, volatile-random or volatile-ttl";
     }
     own->set |= SPACE_TTL;
     return space_ttl(value, &own->ttl_ms) ? NULL : "a duration from 1s to 3650d, or \"none\"";
@@ -215,8 +217,8 @@ bool edge_space_field(struct edge_call *call, const char *name, const json_t *va
         return true;
     wanted = space_is_history(name) ? space_set_history(&call->op->space, name, value)
                                     : space_set(&call->op->space.settings, name, value);
-    if (own->eviction && own->quota >= SPACE_QUOTA_TTL_ONLY)
-        wanted = "combined only with a quota below 4 EiB";
+    if (own->eviction && own->quota >> SPACE_QUOTA_BITS != 0)
+        wanted = "combined only with a quota below 64 PiB";
     if ((own->set & SPACE_QUOTA || call->op->space.history_ms) && is_default)
         wanted = "set for one namespace at a time, not for _default";
     if (own->conflict == CONFLICT_STRONG && is_default)
@@ -365,6 +367,8 @@ static const struct edge_refusal space_refusals[] = {
      "`placement=together` needs a cluster that has not split into cells, and "
      "that has 8 to 32,768 partitions",
      NULL},
+    {STATUS_INCOMPLETE, PROBLEM_CONFLICT,
+     "this `eviction` needs a cluster that has a namespace with `placement=together`", NULL},
     {STATUS_ONE_ORDER, PROBLEM_CONFLICT, "`placement=together` needs `conflict=strong`",
      "specify `placement=spread` with the other `conflict`"},
     {STATUS_MISSING, PROBLEM_NOT_FOUND, "the namespace has no settings of its own",

@@ -61,7 +61,8 @@ static const char *config_take_quota(struct slice name, struct slice value, stru
             space->settings.eviction = i;
             return NULL;
         }
-    return "the supported values of " CONFIG_POLICY " are noeviction, allkeys-lru and volatile-lru";
+    return CONFIG_POLICY " must be noeviction, volatile-ttl, or allkeys- or volatile- with lru, "
+                         "lfu or random";
 }
 
 /* One name and its value. False: call->fault. */
@@ -184,6 +185,9 @@ static enum resp_verdict config_quota_stored(struct resp_call *call, const struc
     if (result->status == STATUS_BAD)
         return resp_fault(call, PROBLEM_CONFLICT,
                           "a database that keeps history cannot evict keys: set history=off first");
+    if (result->status == STATUS_INCOMPLETE)
+        return resp_fault(call, PROBLEM_CONFLICT,
+                          "this policy needs a database with placement=together");
     if (result->status == STATUS_FULL)
         return resp_fault(call, PROBLEM_CONFLICT, EDGE_TOO_MANY_SPACES);
     edge_fault_of_result(call->fault, result);

@@ -88,7 +88,7 @@ TEST(test_sizes_are_shown_when_asked_for)
 
 TEST(test_what_means_nothing_is_refused)
 {
-    refused("{\"eviction\":\"allkeys-lfu\"}", " 400 ", "volatile-lru");
+    refused("{\"eviction\":\"allkeys-mru\"}", " 400 ", "volatile-lru");
     refused("{\"quota_bytes\":-1}", " 400 ", "a whole number of bytes");
     refused("{\"quota_bytes\":\"1G\"}", " 400 ", "a whole number of bytes");
     refused("{\"sloppy\":\"yes\"}", " 400 ", "true or false");

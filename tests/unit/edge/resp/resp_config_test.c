@@ -49,7 +49,7 @@ TEST(test_maxmemory_is_the_quota_of_the_database)
     static const char *const refused[] = {
         "CONFIG SET maxmemory -1",  "CONFIG SET maxmemory 1tb",
         "CONFIG SET maxmemory mb",  "CONFIG SET maxmemory 9223372036854775807gb",
-        "CONFIG SET maxmemory 1.5", "CONFIG SET maxmemory 1 maxmemory-policy allkeys-lfu"};
+        "CONFIG SET maxmemory 1.5", "CONFIG SET maxmemory 1 maxmemory-policy allkeys-ttl"};
     struct client client;
 
     redis_open(&client);

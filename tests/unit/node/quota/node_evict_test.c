@@ -367,3 +367,64 @@ TEST(test_the_index_finds_what_is_left_after_removals)
         assert_int_equal(!node_evict_index_find(&index, id * id), id % 3 == 1);
     free(index.slots);
 }
+
+static struct net *together_cache_new(enum eviction_policy policy)
+{
+    struct net *net = net_formed(3, 3);
+    struct op op = settings_op(policy, CONFLICT_STRONG);
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_INCOMPLETE);
+    op.space.settings.placement = PLACEMENT_TOGETHER;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 3000);
+    return net;
+}
+
+/* LRU would evict the popular keys first, because all others are newer. */
+TEST(test_lfu_keeps_keys_that_were_read_often)
+{
+    struct net *net = together_cache_new(EVICTION_ANY_LFU);
+
+    for (unsigned i = 0; i < 6; i++)
+        assert_int_equal(cache_put(net, "hot", i, false), STATUS_OK);
+    for (unsigned i = 0; i < 150; i++)
+        assert_int_equal(cache_count(net, "hot", 0, 6), 6);
+    cache_fill(net, 0, 100);
+    assert_int_equal(cache_count(net, "hot", 0, 6), 6);
+    assert_in_range(cache_count(net, "k", 0, 100), 12, QUOTA / 1000 - 6);
+    net_delete(net);
+}
+
+TEST(test_volatile_ttl_evicts_the_earliest_expiry)
+{
+    static const uint8_t body[1000];
+    struct net *net = together_cache_new(EVICTION_SOONEST);
+
+    assert_int_equal(cache_put(net, "kept", 0, false), STATUS_OK);
+    for (unsigned i = 0; i < 60; i++) {
+        struct op op = net_op(OP_PUT, "", NULL);
+        char key[16];
+
+        op.key = slice_of(key, (size_t)snprintf(key, sizeof(key), "k%u", i));
+        op.kv.body = slice_of(body, sizeof(body));
+        op.kv.ttl_ms = (100 - i) * UINT64_C(60000);
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+        net_run(net, 500);
+    }
+    net_run(net, 4000);
+    assert_int_equal(cache_count(net, "kept", 0, 1) + cache_count(net, "k", 0, 10), 11);
+    assert_in_range(cache_count(net, "k", 0, 60), 20, QUOTA / 1000);
+    net_delete(net);
+}
+
+TEST(test_random_eviction_ignores_age)
+{
+    struct net *net = together_cache_new(EVICTION_TTL_RANDOM);
+
+    assert_int_equal(cache_put(net, "kept", 0, false), STATUS_OK);
+    cache_fill(net, 0, 100);
+    assert_int_equal(cache_count(net, "kept", 0, 1), 1);
+    assert_in_range(cache_count(net, "k", 0, 50), 4, 22);
+    assert_in_range(cache_count(net, "k", 0, 100), 18, QUOTA / 1000);
+    net_delete(net);
+}
