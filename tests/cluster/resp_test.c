@@ -125,6 +125,7 @@ static const struct step {
     {"RANDOMKEY", "$1\r\na\r\n"},
     {"MEMORY USAGE a", ":"},
     {"WAIT 1 0", ":1\r\n"},
+    {"WAITAOF 0 1 0", "*2\r\n"},
     {"MOVE a 1", "-ERR "},
     {"SWAPDB 0 1", "-ERR "},
     {"SLOWLOG LEN", ":"},

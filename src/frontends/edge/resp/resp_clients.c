@@ -9,13 +9,15 @@
 #include "resp_run.h"
 
 #define UNBLOCK_WAIT_US INSTANT_S(1) /* for a blocked client that is checking its keys */
+#define FILTER_WORDS_MAX 4096u       /* each is compared with every client */
 
-/* Which of them are meant: all that have what is set. */
+/* The filters of LIST or KILL. A client is meant if it passes all of them. */
 struct clients_wish {
-    const struct slice *ids;
-    uint32_t id_count;
-    struct slice address, local, type, user;
+    const struct slice *words; /* each filter's name and then its value; ID may have several */
+    uint32_t count;
     bool skips_me;
+    bool names_me; /* the filters include this client's id or address */
+    bool is_only_me;
 };
 
 static const char *clients_address(const struct address *address, char text[ADDRESS_TEXT_MAX])
@@ -23,8 +25,8 @@ static const char *clients_address(const struct address *address, char text[ADDR
     return address->family == 0 ? "?:0" : address_format(address, text);
 }
 
-/* Writes the flags of a client, with the letters of Redis. */
-static void clients_put_flags(struct edge_out *out, const struct resp *resp)
+/* Returns the flags of a client, with the letters of Redis. */
+static const char *clients_flags(const struct resp *resp, char text[ADDRESS_TEXT_MAX])
 {
     unsigned modes = resp_track_state(resp).modes;
     const struct {
@@ -36,15 +38,13 @@ static void clients_put_flags(struct edge_out *out, const struct resp *resp)
                  {modes & TRACK_ON, 't'},
                  {modes & TRACK_BROKEN, 'R'},
                  {modes & TRACK_ALL, 'B'}};
-    bool has_any = false;
+    size_t size = 0;
 
-    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
+    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++)
         if (flags[i].is_set)
-            edge_put_char(out, flags[i].letter);
-        has_any |= flags[i].is_set;
-    }
-    if (!has_any)
-        EDGE_PUT(out, "N");
+            text[size++] = flags[i].letter;
+    text[size] = 0;
+    return size > 0 ? text : "N";
 }
 
 static void clients_put_number(struct edge_out *out, const char *name, int64_t number)
@@ -93,8 +93,7 @@ static void clients_put(struct edge_out *out, const struct resp *resp, instant n
     edge_put_texts(out, " fd=-1 name=", resp->name ? resp->name : "", NULL);
     clients_put_number(out, " age=", (int64_t)((now - resp->born) / INSTANT_S(1)));
     clients_put_number(out, " idle=", (int64_t)((now - resp->base.since) / INSTANT_S(1)));
-    EDGE_PUT(out, " flags=");
-    clients_put_flags(out, resp);
+    edge_put_texts(out, " flags=", clients_flags(resp, address), NULL);
     clients_put_number(out, " db=", database < 0 ? 0 : database);
     EDGE_PUT(out, " ns=");
     edge_put(out, resp->ns, resp->ns_size);
@@ -107,24 +106,100 @@ static void clients_put(struct edge_out *out, const struct resp *resp, instant n
     if (resp->last && resp->subcommand[0])
         edge_put_texts(out, "|", resp->subcommand, NULL);
     clients_put_number(out, " user=default redir=", track.modes ? (int64_t)track.redirect : -1);
-    edge_put_text(out, resp->is_resp3 ? " resp=3\n" : " resp=2\n");
+    edge_put_texts(out, resp->is_resp3 ? " resp=3" : " resp=2", " lib-name=", resp->library[0],
+                   " lib-ver=", resp->library[1], "\n", NULL);
 }
 
+/* Returns a client's value for a filter that compares text, or NULL for any other filter. */
+static const char *clients_text(const struct resp *resp, struct slice filter,
+                                char text[ADDRESS_TEXT_MAX])
+{
+    int database = edge_database_number(resp->base.edge, label_slice(&resp->app), resp_ns(resp));
+    const char *const rows[][2] = {{"name", resp->name ? resp->name : ""},
+                                   {"lib-name", resp->library[0]},
+                                   {"lib-ver", resp->library[1]},
+                                   {"user", "default"}};
+
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        if (resp_is_word(filter, rows[i][0]))
+            return rows[i][1];
+    if (resp_is_word(filter, "addr") || resp_is_word(filter, "laddr"))
+        return clients_address(filter.size == 4 ? &resp->base.remote : &resp->base.local, text);
+    if (resp_is_word(filter, "ip")) {
+        text[0] = 0;
+        if (clients_address(&resp->base.remote, text) == text)
+            text[text[0] == '[' ? strcspn(text, "]") : strcspn(text, ":")] = 0;
+        return text + (text[0] == '[');
+    }
+    return resp_is_word(filter, "db") ? resp_number_text(text, database < 0 ? 0 : database) : NULL;
+}
+
+/* Returns 1 if a client passes one filter, 0 if it does not, and -1 if there is no such filter. */
+static int clients_passes(const struct resp *resp, struct slice filter, struct slice value,
+                          instant now)
+{
+    char buffer[ADDRESS_TEXT_MAX];
+    const char *text = clients_text(resp, filter, buffer);
+    int64_t number = 0;
+
+    if (text)
+        return slice_equal(value, slice_text(text));
+    if (resp_is_word(filter, "type"))
+        return resp_is_word(value, resp->listens + resp->shards > 0 ? "pubsub" : "normal");
+    if (resp_is_word(filter, "flags")) {
+        for (size_t i = 0; i < value.size; i++) {
+            if (!value.data[i] || !strchr("OPxbtRBNSMdcuAUreTIiE", value.data[i]))
+                return -1;
+            number += !strchr(clients_flags(resp, buffer), value.data[i]);
+        }
+        return number == 0;
+    }
+    if (!resp_integer(value, &number))
+        return -1;
+    if (resp_is_word(filter, "maxage") || resp_is_word(filter, "idle"))
+        return (now - (filter.size == 4 ? resp->base.since : resp->born)) / INSTANT_S(1) >=
+               (uint64_t)number;
+    return resp_is_word(filter, "id") ? number == (int64_t)resp->number : -1;
+}
+
+/* Takes the filter at `*at` without its prefix NOT-, and returns whether it had one. `*at` is then
+ * after its values. */
+static bool clients_take(const struct clients_wish *wish, uint32_t *at, struct slice *filter)
+{
+    struct slice word = wish->words[*at];
+    bool is_negated = word.size > 4 && resp_is_word(slice_of(word.data, 4), "not-");
+    int64_t number;
+
+    *filter = is_negated ? slice_of(word.data + 4, word.size - 4) : word;
+    *at += 2;
+    while (resp_is_word(*filter, "id") && *at < wish->count &&
+           resp_integer(wish->words[*at], &number))
+        ++*at;
+    return is_negated;
+}
+
+/* As in Valkey, a repeated filter replaces the earlier one, but ids add up. */
 static bool clients_fits(const struct clients_wish *wish, const struct resp *resp,
                          const struct resp *me)
 {
-    char from[ADDRESS_TEXT_MAX], here[ADDRESS_TEXT_MAX];
-    bool listens = resp->listens + resp->shards > 0, is_it = wish->id_count == 0;
-    int64_t number;
+    static const char *const names[] = {"id", "name", "lib-name", "lib-ver", "user",   "addr", "ip",
+                                        "db", "type", "laddr",    "flags",   "maxage", "idle"};
+    unsigned given[2] = {0}, passed[2] = {0}; /* a bit for each name, without and with NOT- */
 
-    for (uint32_t i = 0; i < wish->id_count; i++)
-        is_it |= resp_integer(wish->ids[i], &number) && number == (int64_t)resp->number;
-    return is_it && (!wish->skips_me || resp != me) &&
-           (!wish->address.data ||
-            slice_equal(wish->address, slice_text(clients_address(&resp->base.remote, from)))) &&
-           (!wish->local.data ||
-            slice_equal(wish->local, slice_text(clients_address(&resp->base.local, here)))) &&
-           (!wish->type.data || resp_is_word(wish->type, listens ? "pubsub" : "normal"));
+    for (uint32_t at = 0; at < wish->count;) {
+        uint32_t value = at + 1, bit = 0;
+        struct slice filter;
+        bool is_negated = clients_take(wish, &at, &filter);
+
+        for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+            bit |= (uint32_t)resp_is_word(filter, names[i]) << i;
+        given[is_negated] |= bit;
+        passed[is_negated] &= ~bit | 1;
+        for (; value < at; value++)
+            if (clients_passes(resp, filter, wish->words[value], me->base.now) > 0)
+                passed[is_negated] |= bit;
+    }
+    return passed[0] == given[0] && !passed[1] && !(resp == me ? wish->skips_me : wish->is_only_me);
 }
 
 /* The next one that is meant, behind one or from the first on; NULL: there is no more. */
@@ -175,74 +250,60 @@ static enum resp_verdict clients_show(struct resp_call *call, const struct clien
 
 static enum resp_verdict resp_client_info(struct resp_call *call)
 {
-    char number[EDGE_NUMBER_TEXT];
-    struct slice id = slice_text(edge_text_number(number, call->resp->number));
-
-    return clients_show(call, &(struct clients_wish){.ids = &id, .id_count = 1});
+    return clients_show(call, &(struct clients_wish){.is_only_me = true});
 }
 
-/* LIST [TYPE type] [ID id ...] */
-static enum resp_verdict resp_clients_list(struct resp_call *call)
+/* Checks one value of a filter. False: call->fault. */
+static bool clients_check(struct resp_call *call, struct slice filter, struct slice value,
+                          struct clients_wish *wish)
 {
-    struct clients_wish wish = {.id_count = 0};
-    uint32_t at = 2;
-
-    if (call->count > at + 1 && resp_is_word(call->args[at], "type")) {
-        wish.type = call->args[at + 1];
-        if (!clients_type_is_known(call, wish.type))
-            return RESP_FAULT;
-        at += 2;
-    }
-    if (call->count > at + 1 && resp_is_word(call->args[at], "id")) {
-        wish.ids = call->args + at + 1;
-        wish.id_count = call->count - at - 1;
-        at = call->count;
-    }
-    if (at < call->count)
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "syntax error");
-    return clients_show(call, &wish);
-}
-
-/* The option at an argument, and what stands behind it. False: call->fault. */
-static bool clients_option(struct resp_call *call, uint32_t at, struct clients_wish *wish)
-{
-    struct slice word = call->args[at], value = call->args[at + 1];
+    bool is_time = resp_is_word(filter, "maxage") || resp_is_word(filter, "idle");
+    int passes = clients_passes(call->resp, filter, value, call->conn->now);
+    int64_t number = 1;
     char user[64];
-    int64_t number;
 
-    if (resp_is_word(word, "id")) {
-        wish->ids = &call->args[at + 1];
-        wish->id_count = 1;
-        if (resp_integer(value, &number) && number > 0)
-            return true;
-        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "client-id should be greater than 0");
-    }
-    if (resp_is_word(word, "type")) {
-        wish->type = value;
-        return clients_type_is_known(call, value);
-    }
-    if (resp_is_word(word, "user"))
-        return resp_is_word(value, "default") ||
-               edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "No such user '",
-                           edge_text_copy(user, sizeof user, value), "'");
-    if (resp_is_word(word, "skipme") && (resp_is_word(value, "yes") || resp_is_word(value, "no")))
+    if (resp_is_word(filter, "skipme") &&
+        (resp_is_word(value, "yes") || resp_is_word(value, "no"))) {
         wish->skips_me = resp_is_word(value, "yes");
-    else if (resp_is_word(word, "addr"))
-        wish->address = value;
-    else if (resp_is_word(word, "laddr"))
-        wish->local = value;
-    else
+        return true;
+    }
+    if ((is_time || resp_is_word(filter, "db")) && !resp_number(call, value, &number))
+        return false;
+    if (passes < 0)
         return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "syntax error");
+    if ((is_time || resp_is_word(filter, "id")) && resp_integer(value, &number) && number <= 0)
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, is_time ? "the time" : "client-id",
+                           " should be greater than 0");
+    if (resp_is_word(filter, "user") && !passes)
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "No such user '",
+                           edge_text_copy(user, sizeof user, value), "'");
+    wish->names_me |= passes && (resp_is_word(filter, "id") || resp_is_word(filter, "addr"));
+    return !resp_is_word(filter, "type") || clients_type_is_known(call, value);
+}
+
+/* Checks all filters. False: call->fault. */
+static bool clients_read(struct resp_call *call, struct clients_wish *wish)
+{
+    for (uint32_t at = 0; at < wish->count;) {
+        uint32_t value = at + 1;
+        struct slice filter;
+
+        (void)clients_take(wish, &at, &filter);
+        if (at > wish->count || wish->count > FILTER_WORDS_MAX)
+            return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "syntax error");
+        for (; value < at; value++)
+            if (!clients_check(call, filter, wish->words[value], wish))
+                return false;
+    }
     return true;
 }
 
-/* Returns whether the filter can match no client but this one. */
-static bool clients_names_me(const struct clients_wish *wish, const struct resp *me)
+/* LIST [filter value ...] */
+static enum resp_verdict resp_clients_list(struct resp_call *call)
 {
-    const struct clients_wish named = {
-        .ids = wish->ids, .id_count = wish->id_count, .address = wish->address};
+    struct clients_wish wish = {.words = call->args + 2, .count = call->count - 2};
 
-    return (wish->id_count > 0 || wish->address.data) && clients_fits(&named, me, me);
+    return clients_read(call, &wish) ? clients_show(call, &wish) : RESP_FAULT;
 }
 
 /* Disconnects another client. A script or transaction that is in flight may have committed, so it
@@ -260,23 +321,22 @@ static void clients_disconnect(struct resp *resp)
         edge_conn_abort(conn);
 }
 
-/* KILL address, KILL [ID id] [TYPE type] [USER name] [ADDR address] [LADDR address] [SKIPME yes] */
+/* KILL address, or KILL filter value ... */
 static enum resp_verdict resp_clients_kill(struct resp_call *call)
 {
     const struct edge_config *config = &call->conn->edge->config;
     bool is_old = call->count == 3;
-    struct clients_wish wish = {.skips_me = !is_old};
+    const struct slice address[] = {slice_text("addr"), call->args[2]};
+    struct clients_wish wish = {.words = is_old ? address : call->args + 2,
+                                .count = is_old ? 2 : call->count - 2,
+                                .skips_me = !is_old};
     struct resp *resp, *next;
     int64_t count = 0;
 
-    if (is_old)
-        wish.address = call->args[2];
-    else if (call->count % 2 != 0)
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "syntax error");
-    for (uint32_t i = 2; !is_old && i < call->count; i += 2)
-        if (!clients_option(call, i, &wish))
-            return RESP_FAULT;
-    if (!clients_names_me(&wish, call->resp) && !resp_may_also(call, SCOPE_ADMIN))
+    if (!clients_read(call, &wish))
+        return RESP_FAULT;
+    wish.is_only_me = !resp_may_also(call, SCOPE_ADMIN);
+    if (wish.is_only_me && !wish.names_me)
         return RESP_FAULT;
     for (resp = clients_next(call, &wish, NULL); resp; resp = next, count++) {
         next = clients_next(call, &wish, resp);
@@ -308,7 +368,8 @@ static void clients_unblock(struct resp_call *blocked, bool is_error)
 /* UNBLOCK id [TIMEOUT | ERROR] */
 static enum resp_verdict resp_clients_unblock(struct resp_call *call)
 {
-    const struct clients_wish wish = {.ids = &call->args[2], .id_count = 1, .skips_me = true};
+    const struct slice id[] = {slice_text("id"), call->args[2]};
+    const struct clients_wish wish = {.words = id, .count = 2, .skips_me = true};
     bool is_error = call->count == 4 && resp_is_word(call->args[3], "error");
     struct resp_call blocked;
     const struct resp_run *run = NULL;
@@ -416,6 +477,19 @@ static enum resp_verdict client_set_name(struct resp_call *call)
     return resp_client_name(call, call->args[2]) ? resp_ok(call) : RESP_FAULT;
 }
 
+/* SETINFO LIB-NAME | LIB-VER text. A longer text is cut. */
+static enum resp_verdict client_set_info(struct resp_call *call)
+{
+    bool is_version = resp_is_word(call->args[2], "lib-ver");
+
+    if (!is_version && !resp_is_word(call->args[2], "lib-name"))
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "Unrecognized option of SETINFO");
+    if (!text_is_visible(call->args[3]))
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "the text cannot contain spaces or newlines");
+    edge_text_copy(call->resp->library[is_version], sizeof *call->resp->library, call->args[3]);
+    return resp_ok(call);
+}
+
 /* REPLY ON | OFF | SKIP. Only ON has a reply. */
 static enum resp_verdict client_reply(struct resp_call *call)
 {
@@ -492,9 +566,10 @@ static enum resp_verdict client_tracking_info(struct resp_call *call)
     return RESP_DONE;
 }
 
-/* SETINFO, NO-EVICT and NO-TOUCH have no effect here. TRACKING is answered from this table if its
+/* CAPA, NO-EVICT and NO-TOUCH have no effect here. TRACKING is answered from this table if its
  * subscription needs no change. */
 static const struct resp_word client_words[] = {{"caching", 3, 3, client_caching},
+                                                {"capa", 3, UINT32_MAX, resp_ok},
                                                 {"getname", 2, 2, client_get_name},
                                                 {"getredir", 2, 2, client_redirect},
                                                 {"id", 2, 2, client_id},
@@ -505,7 +580,7 @@ static const struct resp_word client_words[] = {{"caching", 3, 3, client_caching
                                                 {"no-touch", 3, 3, resp_ok},
                                                 {"pause", 3, 4, clients_pause},
                                                 {"reply", 3, 3, client_reply},
-                                                {"setinfo", 4, 4, resp_ok},
+                                                {"setinfo", 4, 4, client_set_info},
                                                 {"setname", 3, 3, client_set_name},
                                                 {"tracking", 3, UINT32_MAX, resp_ok},
                                                 {"trackinginfo", 2, 2, client_tracking_info},

@@ -46,7 +46,23 @@ TEST(test_a_list_of_all_clients)
                 {"CLIENT LIST ID 1", 1},
                 {"CLIENT LIST ID 1 2 9", 2},
                 {"CLIENT LIST ID 9", 0},
-                {"CLIENT LIST TYPE normal ID 2", 1}};
+                {"CLIENT LIST TYPE normal ID 2", 1},
+                {"CLIENT LIST ID 1 2 NOT-ID 2 9", 1},
+                {"CLIENT LIST NOT-TYPE normal", 0},
+                {"CLIENT SETINFO LIB-NAME tool", 0},
+                {"CLIENT LIST LIB-NAME tool", 1},
+                {"CLIENT LIST LIB-VER tool", 0},
+                {"CLIENT LIST LIB-NAME tool SKIPME yes", 0},
+                {"CLIENT LIST IP 127.0.0.1 ID 2", 1},
+                {"CLIENT LIST NOT-IP 127.0.0.1 ID 2", 0},
+                {"CLIENT LIST FLAGS N DB 0", 2},
+                {"CLIENT LIST FLAGS Nx", 0},
+                {"CLIENT LIST NOT-DB 0", 0},
+                {"CLIENT LIST DB 1 DB 0", 2},
+                {"CLIENT LIST NOT-DB 0 NOT-DB 1", 2},
+                {"CLIENT LIST ID 1 ID 2", 2},
+                {"CLIENT LIST NOT-ID 1 NOT-ID 2", 0},
+                {"CLIENT LIST MAXAGE 5", 0}};
     struct client client;
     struct edge_conn *other;
 
@@ -91,6 +107,10 @@ TEST(test_kill)
         {"CLIENT KILL TYPE pubsub", ":0\r\n", ""},
         {"CLIENT KILL ID 0", "-ERR client-id should be greater than 0\r\n", ""},
         {"CLIENT KILL ID 1", ":0\r\n", ""},
+        {"CLIENT KILL NAME nobody", ":0\r\n", ""},
+        {"CLIENT KILL NOT-NAME nobody", ":1\r\n", "x"},
+        {"CLIENT KILL NOT-FLAGS Q", "-ERR syntax error\r\n", ""},
+        {"CLIENT KILL IDLE 0", "-ERR the time should be greater than 0\r\n", ""},
         {"CLIENT KILL SKIPME maybe", "-ERR syntax error\r\n", ""},
         {"CLIENT KILL ID 1 TYPE", "-ERR syntax error\r\n", ""}};
     struct client client;
@@ -134,6 +154,10 @@ TEST(test_others_are_for_who_may_administer)
     assert_int_equal(lines(client_take(&client)), 1);
     assert_false(redis_ask(&client, "CLIENT KILL ID 2"));
     assert_has(client_take(&client), "-NOPERM ");
+    assert_false(redis_ask(&client, "CLIENT KILL NOT-NAME x"));
+    assert_has(client_take(&client), "-NOPERM ");
+    assert_false(redis_ask(&client, "CLIENT KILL ID 1 2")); /* it skips itself, and the other too */
+    redis_hears(&client, ":0\r\n");
     assert_false(redis_ask(&client, "CLIENT UNBLOCK 2"));
     assert_has(client_take(&client), "-NOPERM ");
     assert_false(redis_ask(&client, "CLIENT PAUSE 1000"));
