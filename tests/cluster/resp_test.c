@@ -132,7 +132,7 @@ static const struct step {
     {"ACL WHOAMI", "$7\r\ndefault\r\n"},
     {"LATENCY LATEST", "*0\r\n"},
     {"MEMORY STATS", "*4\r\n"},
-    {"MONITOR", "-ERR "},
+    {"MONITOR", "+OK\r\n"},
     {"ROLE", "*3\r\n$6\r\nmaster"},
     {"SENTINEL GET-MASTER-ADDR-BY-NAME any", "*2\r\n$9\r\n127.0.0.1\r\n"},
     {"SENTINEL REPLICAS any", "*"},

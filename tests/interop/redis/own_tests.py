@@ -25,7 +25,6 @@ LACK = re.compile(r"unknown (sub)?command '([^']*)'(?:\. Try (\w+) HELP)?")
 # What it refuses, and why: docs/reference/redis.md says so of each under "What differs".
 REFUSED = {
     "API tokens in place of users": "ACL SETUSER",
-    "MONITOR is not supported": "MONITOR",
     "REDIRECT is not supported": "CLIENT TRACKING REDIRECT",
     "For other settings, edit the peer": "CONFIG SET",
 }

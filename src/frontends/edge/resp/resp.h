@@ -111,6 +111,7 @@ struct resp_peer {
     struct edge_slow slow[RESP_SLOW_MAX]; /* the newest at (slow_count - 1) % RESP_SLOW_MAX */
     uint64_t slow_count, slow_from;       /* that ever were; since SLOWLOG RESET */
     int64_t slow_us;                      /* what they took at least; -1: none is kept */
+    uint32_t monitors;                    /* clients that have sent MONITOR */
     bool has_maxmemory;          /* CONFIG SET has set it, and has thus asked for Redis' rules */
     uint32_t slow_max;           /* how many are shown */
     _Atomic unsigned *notify;    /* NOTIFY_*: the enabled keyspace notifications */
@@ -191,6 +192,7 @@ struct resp {
     uint32_t local_pause;         /* the same for a local batch */
     uint32_t txn_backoff;         /* what the next failed transaction adds to txn_pause */
     enum { REPLY_ON, REPLY_OFF, REPLY_SKIP } reply; /* CLIENT REPLY */
+    bool is_monitor;                                /* it receives the commands of all clients */
     bool is_paused;                  /* its next command waits for the end of CLIENT PAUSE */
     bool is_held;                    /* its next command waits for a move, or for the clock */
     instant clock_ask_at;            /* when resp_ask_clock may send its next op */
@@ -440,6 +442,14 @@ enum resp_verdict resp_memory_tell(struct resp_call *call);
 /* --- resp_slow.c */
 /* resp_slow_note notes a command that is about to be answered, if that took long. */
 void resp_slow_note(struct resp_call *call);
+/* Sends a command that has been accepted to the clients in MONITOR mode. */
+void resp_monitor_feed(struct resp_call *call);
+/* Starts or ends that mode for a client. */
+static inline void resp_monitor_set(struct resp *resp, bool is_on)
+{
+    resp_peer(resp->base.edge)->monitors += (uint32_t)(is_on - resp->is_monitor);
+    resp->is_monitor = is_on;
+}
 
 /* --- resp_args.c */
 /* resp_call_of begins to look at the command or part in a slot. */

@@ -32,11 +32,9 @@ static const char *clients_flags(const struct resp *resp, char text[ADDRESS_TEXT
     const struct {
         bool is_set;
         char letter;
-    } flags[] = {{resp->listens + resp->shards > 0, 'P'},
-                 {resp->multi != MULTI_NONE, 'x'},
-                 {resp_is_blocked(resp), 'b'},
-                 {modes & TRACK_ON, 't'},
-                 {modes & TRACK_BROKEN, 'R'},
+    } flags[] = {{resp->is_monitor, 'O'},          {resp->listens + resp->shards > 0, 'P'},
+                 {resp->multi != MULTI_NONE, 'x'}, {resp_is_blocked(resp), 'b'},
+                 {modes & TRACK_ON, 't'},          {modes & TRACK_BROKEN, 'R'},
                  {modes & TRACK_ALL, 'B'}};
     size_t size = 0;
 

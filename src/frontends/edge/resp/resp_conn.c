@@ -297,6 +297,7 @@ static void resp_close(struct edge_conn *conn)
     resp_batch_close(resp);
     resp_program_close(resp);
     resp_track_close(resp);
+    resp_monitor_set(resp, false);
     list_remove(&resp->in_redis);
     blob_drop(&resp->functions);
     free(resp->name);

@@ -351,6 +351,7 @@ RESP_RENDER(resp_reset)
     (void)result;
     resp_forget_all(resp);
     resp_track_close(resp);
+    resp_monitor_set(resp, false);
     free(resp->name);
     resp->name = NULL;
     resp->listens = resp->patterns = resp->shards = 0;

@@ -1,6 +1,6 @@
 /* resp_slow.c: SLOWLOG, the newest commands of this peer that took long: from when they were here
  * until they were answered, so with the way to the owners of their keys and back. Who waits for
- * something to come, as BLPOP does, is not slow. */
+ * something to come, as BLPOP does, is not slow. LATENCY and MONITOR are here too. */
 #include "hash.h"
 #include "resp.h"
 
@@ -193,10 +193,79 @@ RESP_RENDER(resp_latency)
     return RESP_DONE;
 }
 
+/* --- MONITOR */
+
 RESP_RENDER(resp_monitor)
 {
     (void)result;
-    return resp_fault(call, PROBLEM_NOT_IMPLEMENTED,
-                      "MONITOR is not supported: use SLOWLOG GET for slow commands, or "
-                      "notify-keyspace-events for changes");
+    if (!resp_may_for_all(call, SCOPE_ADMIN))
+        return RESP_FAULT;
+    edge_audit_begin(call->conn, "client.monitor", call->resp->token, SLICE_NONE);
+    resp_monitor_set(call->resp, true);
+    call->conn->edge->subscribers += !call->conn->is_subscriber;
+    call->conn->is_subscriber = true;
+    return resp_ok(call);
+}
+
+static void monitor_put_word(struct edge_out *out, struct slice word)
+{
+    static const char plain[] = "\\\"\n\r\t\a\b", letters[] = "\\\"nrtab";
+
+    EDGE_PUT(out, " \"");
+    for (size_t i = 0; i < word.size; i++) {
+        const char *known = word.data[i] ? strchr(plain, word.data[i]) : NULL;
+        char text[8] = {known ? '\\' : (char)word.data[i], known ? letters[known - plain] : 0};
+
+        if (!known && (word.data[i] < ' ' || word.data[i] > '~'))
+            (void)snprintf(text, sizeof text, "\\x%02x", word.data[i]);
+        edge_put_text(out, text);
+    }
+    EDGE_PUT(out, "\"");
+}
+
+static void monitor_put(struct edge_out *out, const struct resp_call *call)
+{
+    const struct edge *edge = call->conn->edge;
+    int database = edge_database_number(edge, SLICE_NONE, resp_ns(call->resp));
+    bool has_token = call->command->render == resp_auth || call->command->render == resp_hello;
+    char text[ADDRESS_TEXT_MAX];
+
+    (void)snprintf(text, sizeof text, "+%llu.%06u [", (unsigned long long)(edge->wall_us / 1000000),
+                   (unsigned)(edge->wall_us % 1000000));
+    edge_put_text(out, text);
+    edge_put_slice(out, database < 0 ? resp_ns(call->resp)
+                                     : slice_text(resp_number_text(text, database)));
+    edge_put_texts(out, " ",
+                   call->conn->remote.family ? address_format(&call->conn->remote, text) : "?:0",
+                   "]", NULL);
+    for (uint32_t i = 0; i < call->count; i++)
+        monitor_put_word(out, i > 0 && has_token ? slice_text("(redacted)") : call->args[i]);
+    EDGE_PUT(out, "\r\n");
+}
+
+void resp_monitor_feed(struct resp_call *call)
+{
+    struct edge *edge = call->conn->edge;
+    size_t size = 2 * ADDRESS_TEXT_MAX;
+    struct edge_out out;
+
+    for (uint32_t i = 0; i < call->count; i++)
+        size += 3 + call->args[i].size;
+    list_each (struct resp, to, &resp_peer(edge)->redis, in_redis) {
+        struct resp_call monitor = {.conn = &to->base, .resp = to, .fault = call->fault};
+
+        if (!to->is_monitor || to == call->resp || !resp_is_connected(to))
+            continue;
+        to->base.now = call->conn->now;
+        /* A push could abort a client, and free an op that the driver has yet to pass on. */
+        if (!resp_may_for_all(&monitor, SCOPE_ADMIN) ||
+            (to->base.ring.open > 0 && to->base.output.size > 0 && !edge_has_memory(edge))) {
+            edge_conn_close(&to->base);
+        } else if (edge_push_begin(&to->base, &out, size)) {
+            monitor_put(&out, call);
+            edge_push_end(&to->base, &out);
+        }
+        if (edge->config.closed)
+            edge->config.closed(edge->config.context, &to->base);
+    }
 }

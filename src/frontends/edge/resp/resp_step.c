@@ -476,9 +476,10 @@ void resp_note_command(struct resp_call *call)
     call->slot->is_silent = resp->reply == REPLY_SKIP;
     if (call->slot->is_silent)
         resp->reply = REPLY_ON;
-    /* The commands behind it would share its fate in a batch. */
+    /* The commands behind it would share its fate in a batch, and MONITOR would miss them. */
     if (resp->unbatched == 0 &&
-        (call->slot->is_silent || call->conn->now < resp_peer(call->conn->edge)->paused_until))
+        (call->slot->is_silent || resp_peer(call->conn->edge)->monitors > 0 ||
+         call->conn->now < resp_peer(call->conn->edge)->paused_until))
         resp->unbatched = 1;
 }
 
@@ -495,6 +496,8 @@ enum edge_step resp_begin(struct resp_call *call)
         resp_render(call, RESP_FAULT, NULL);
         return STEP_AGAIN;
     }
+    if (resp_peer(call->conn->edge)->monitors > 0)
+        resp_monitor_feed(call);
     if (is_in_multi) {
         resp_wait_for_exec(call);
         return STEP_AGAIN;

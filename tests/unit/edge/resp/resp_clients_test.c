@@ -160,6 +160,8 @@ TEST(test_others_are_for_who_may_administer)
     redis_hears(&client, ":0\r\n");
     assert_false(redis_ask(&client, "CLIENT UNBLOCK 2"));
     assert_has(client_take(&client), "-NOPERM ");
+    assert_false(redis_ask(&client, "MONITOR"));
+    assert_has(client_take(&client), "-NOPERM ");
     assert_false(redis_ask(&client, "CLIENT PAUSE 1000"));
     assert_has(client_take(&client), "-NOPERM ");
     assert_false(redis_ask(&client, "CLIENT TRACKING ON REDIRECT 2"));

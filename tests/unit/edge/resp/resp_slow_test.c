@@ -122,8 +122,29 @@ TEST(test_what_redis_would_watch)
         assert_false(redis_ask(&client, words[i][0]));
         redis_hears(&client, words[i][1]);
     }
-    assert_false(redis_ask(&client, "MONITOR"));
-    assert_memory_equal(client_take(&client), "-ERR MONITOR is not supported", 28);
+    client_close(&client);
+}
+
+TEST(test_monitor_shows_the_commands_of_other_clients)
+{
+    static const struct address from = {.family = 4, .ip = {10, 0, 0, 7}, .port = 5};
+    struct client client, other;
+
+    redis_open(&client);
+    other = (struct client){.edge = client.edge,
+                            .conn = edge_conn_new(client.edge, LISTENER_RESP, true, 0)};
+    edge_conn_set_addresses(other.conn, &from, &from);
+    edge_set_wall(client.edge, 5000);
+    take(&client, "MONITOR", 0);
+    redis_hears(&client, "+OK\r\n");
+    take(&other, "GET a\"\n\xff", 0);
+    redis_hears(&client, "+5.000000 [0 10.0.0.7:5] \"GET\" \"a\\\"\\n\\xff\"\r\n");
+    take(&other, "AUTH secret", 0);
+    redis_hears(&client, "+5.000000 [0 10.0.0.7:5] \"AUTH\" \"(redacted)\"\r\n");
+    take(&client, "RESET", 0);
+    take(&other, "GET a", 0);
+    redis_hears(&client, "+RESET\r\n");
+    edge_conn_delete(other.conn);
     client_close(&client);
 }
 
