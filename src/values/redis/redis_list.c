@@ -292,6 +292,8 @@ static bool list_search_option(struct redis_call *call, uint32_t index, struct l
     if (is_rank) {
         if (!redis_arg_integer(call, index + 1, &search->rank))
             return false;
+        if (search->rank == INT64_MIN)
+            return reply_refuse(call, "ERR value is out of range");
         if (search->rank == 0)
             reply_error(call, "ERR RANK can't be zero: use 1 to start from the first match, 2 from "
                               "the second ... or use negative to start from the end of the list");

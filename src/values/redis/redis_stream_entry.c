@@ -342,6 +342,8 @@ void redis_cmd_xsetid(struct redis_call *call)
         return;
     if (!stream.is_there)
         why = "ERR no such key";
+    else if (last < stream.deleted)
+        why = "ERR The ID specified in XSETID is smaller than that of a deleted entry";
     else if (last < stream_top(&stream))
         why = "ERR The ID specified in XSETID is smaller than the target stream top item";
     else if (added >= 0 && stream.parts.seqs[STREAM_ENTRIES].count > (uint64_t)added)

@@ -224,7 +224,8 @@ static void read_new(struct redis_call *call, struct group_read *read)
     for (; count > 0 && redis_seq_read(seq, &at); count--) {
         stream_id id = stream_key_id(at.key);
 
-        if (group->read >= 0 && !stream_has_gaps(stream, id))
+        if (group->read >= 0 && group->last >= stream_first(stream) &&
+            !stream_has_gaps(stream, group->last))
             group->read++;
         else
             group->read = stream_read_by(stream, id);

@@ -196,8 +196,8 @@ void redis_cmd_getex(struct redis_call *call)
         reply_error(call, REPLY_SYNTAX);
         return;
     }
-    if (!redis_is(call, REDIS_STRING) || (call->value->type != REDIS_NONE && (bit & OPTIONS_TIME) &&
-                                          !redis_when(call, 3, bit | OPTION_POSITIVE, &when)))
+    if (((bit & OPTIONS_TIME) && !redis_when(call, 3, bit | OPTION_POSITIVE, &when)) ||
+        !redis_is(call, REDIS_STRING))
         return;
     string_tell(call);
     if (call->value->type != REDIS_NONE &&

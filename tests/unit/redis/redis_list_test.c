@@ -75,6 +75,7 @@ TEST(test_equal_elements)
     SAYS("lpos l a count 0 maxlen 3", "*2 :0 :2");
     SAYS("lpos l b rank -2 maxlen 2", "$-1");
     SAYS("lpos l a rank", "-ERR syntax error");
+    SAYS("lpos l a rank -9223372036854775808", "-ERR value is out of range");
     SAYS("lpos l a count -1", "-ERR COUNT can't be negative");
     SAYS("lrem l -1 b", ":1");
     SAYS("lrem l 2 a", ":2");

@@ -79,6 +79,7 @@ TEST(test_setid)
     SAYS("XSETID s 9-9 MAXDELETEDID 10-1",
          "-ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id");
     SAYS("XSETID s 9-9 x", "-ERR syntax error");
+    SAYS("XSETID s 3-2", "-ERR The ID specified in XSETID is smaller than that of a deleted entry");
     SAYS("XINFO STREAM s",
          "*20 $6 length :1 $15 radix-tree-keys :1 $16 radix-tree-nodes :2 $17 last-generated-id $3 "
          "9-9 $20 max-deleted-entry-id $3 3-3 $13 entries-added :7 $23 recorded-first-entry-id $3 "

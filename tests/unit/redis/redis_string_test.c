@@ -115,7 +115,7 @@ TEST(test_storing)
         {"getex k ex", "-ERR syntax error"},
         {"getex k ex 0", "-ERR invalid expire time in 'getex' command"},
         {"getdel k", "$1 v"},
-        {"getex k ex 0", "$-1"}, /* there is nothing that could end */
+        {"getex k ex 0", "-ERR invalid expire time in 'getex' command"},
     };
 
     ROWS(rows);

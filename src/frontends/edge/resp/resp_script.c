@@ -132,17 +132,6 @@ RESP_RENDER(resp_script)
 
 /* --- carrying them out */
 
-/* Returns whether XREAD or XREADGROUP has the option BLOCK. */
-static bool script_has_block(const struct resp_call *here)
-{
-    for (uint32_t i = 1; i < here->count && !resp_is_word(here->args[i], "streams"); i++) {
-        if (resp_is_word(here->args[i], "block"))
-            return true;
-        i += resp_is_word(here->args[i], "group") ? 2 : 0;
-    }
-    return false;
-}
-
 bool resp_script_has_flag(struct slice text, const char *flag)
 {
     const uint8_t *end =
@@ -162,14 +151,8 @@ bool resp_script_may_call(struct resp_call *here, struct resp_run *run, bool is_
         error = redis_key_at(here->args[0]) ? NULL : "Unknown Redis command called from script";
     else if (!redis_arity_fits(command->arity, here->count))
         error = "Wrong number of args calling Redis command from script";
-    else if (command->build == resp_take || strcmp(command->name, "blmove") == 0 ||
-             strcmp(command->name, "brpoplpush") == 0)
-        error = "This Redis command is not allowed from script";
     else if (is_read_only && (command->render == resp_published || redis_writes(here->args[0])))
         error = "Write commands are not allowed from read-only scripts.";
-    else if (command->build == resp_xread && script_has_block(here))
-        return edge_refuse(here->fault, PROBLEM_BAD_REQUEST, command->name,
-                           " command is not allowed with BLOCK option from scripts");
     else if (!run->may_grow && resp_is_full(here->resp) && resp_may_grow(command, here->args))
         error = "-" RESP_OOM;
     else /* as in Redis, a script is not stopped after its first write */

@@ -249,14 +249,28 @@ TEST(test_a_script_about_one_key_names_more_in_a_command)
     owner_close(owner);
 }
 
+TEST(test_a_blocking_command_in_a_script_does_not_wait)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        struct owner *owner = i ? owner_open_together() : owner_open();
+
+        owner_says(owner, "EVAL return~redis.call('blpop','k',0) 1 k", "$-1\r\n");
+        owner_says(owner, "EVAL return~redis.call('xread','block',0,'streams','s','$') 0",
+                   "$-1\r\n");
+        owner_says(owner, "RPUSH k a", ":1\r\n");
+        owner_says(owner, "EVAL return~redis.call('blmove','k','j','left','left',0) 1 k",
+                   "$1\r\na\r\n");
+        owner_says(owner, "EVAL return~redis.call('blpop','k','j',0) 0",
+                   "*2\r\n$1\r\nj\r\n$1\r\na\r\n");
+        owner_close(owner);
+    }
+}
+
 TEST(test_what_a_script_may_not_do)
 {
     static const struct {
         const char *words, *error;
     } rows[] = {
-        {"EVAL redis.call('blpop','k',0) 0", "not allowed from script"},
-        {"EVAL redis.call('blmove','k','j','left','left',0) 1 k", "not allowed from script"},
-        {"EVAL redis.call('xread','block',0,'streams','s','$') 0", "not allowed with BLOCK"},
         {"EVAL_RO redis.call('publish','c','m') 0", "not allowed from read-only scripts"},
         {"EVAL redis.call('nothing','k') 1 k", "Unknown Redis command"},
         {"EVAL redis.call('get','k','k') 0", "Wrong number of args"},
