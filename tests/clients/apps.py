@@ -20,6 +20,7 @@ from sites import fetch
 
 ADMIN = "an-admin-token-of-more-than-32-characters"
 HIDDEN = b"hidden"  # in the values and the second key of the application `blog`
+LIBRARY = "#!lua name=lib\nredis.register_function('k', function() return '%s' end)"
 LISTENERS = ("resp", "s3", "consul", "etcd", "proxy")
 
 
@@ -115,6 +116,8 @@ def fill(blog):
         assert redis("SELECT", database) == redis("SET", key, "hidden") == b"+OK"
         assert blog.http("PUT", f"/v1/kv/blog_kv/{key}", '"hidden"')[0] < 300
         blog.s3().put_object(Bucket="blog", Key=key, Body=HIDDEN)
+    assert redis("FUNCTION", "LOAD", LIBRARY % "hidden") == b"lib"
+    assert redis("HSETEX", "fields", "EXAT", "4000000000", "FIELDS", "1", "f", "hidden") == b":1"
     assert blog.http("PUT", "/v1/services/blog/k", {
         "port": 1, "tags": ["hidden"], "checks": [{"id": "beat", "ttl": "1h"}]})[0] == 201
     assert blog.http("PUT", "/v1/services/blog/k/health?state=passing")[0] == 200
@@ -125,7 +128,9 @@ def state(blog):
     return ([(redis("SELECT", n), redis("MGET", "k", "hidden"), redis("DBSIZE")) for n in "01"],
             blog.http("GET", "/v1/kv/k?raw", listener="consul"),
             blog.s3().get_object(Bucket="blog", Key="k")["Body"].read(),
-            blog.s3().list_objects_v2(Bucket="blog")["KeyCount"])
+            blog.s3().list_objects_v2(Bucket="blog")["KeyCount"],
+            redis("FCALL", "k", "0"),
+            redis("SELECT", "0") and redis("HEXPIRETIME", "fields", "FIELDS", "1", "f"))
 
 
 def try_routes(shop):
@@ -162,7 +167,8 @@ def try_commands(shop):
     waits = re.compile(rb"b[lrz]|.?(un)?subscribe|quit|reset|hello|monitor|wait|multi|client$")
     shapes = ([], ["k"], ["*"], ["0"], ["k", "1"], ["1", "k"], ["k", "k"], ["0", "1"],
               ["k", "0", "-1"], ["k", "a", "b"], ["k", "to", "DB", "1"], ["blog_db0"],
-              ["return redis.call('KEYS', '*')", "0"], ["CHANNELS"], ["keyspace"])
+              ["return redis.call('KEYS', '*')", "0"], ["CHANNELS"], ["keyspace"],
+              ["k", "0"], ["LIST", "WITHCODE"], ["FLUSH"])
     redis = shop.redis(2)
     names = [name for name in redis("COMMAND", "LIST") if not waits.match(name)]
     assert len(names) > 200
@@ -190,7 +196,9 @@ def try_s3(shop):
 def test_an_application_reaches_nothing_of_another(c, shop, blog):
     fill(blog)
     before, own, other = state(blog), blog.redis(1), shop.redis(2)
-    assert before[1] == (200, b'"hidden"')
+    assert before[1] == (200, b'"hidden"') and before[4:] == (HIDDEN, [b":4000000000"])
+    assert other("FUNCTION", "LOAD", LIBRARY % "own") == b"lib"
+    assert other("FCALL", "k", "0") == b"own" and other("MONITOR").startswith(b"-NOPERM")
     own("CLIENT", "SETNAME", "hidden")
     own("SUBSCRIBE", "hidden")
     other("PSUBSCRIBE", "*")
@@ -216,6 +224,7 @@ def test_credentials_overlap_until_the_rotation_is_finished(c, *_):
     assert "leads to" in c.run("app", "add", "other", "--host", "brief.example", code=4).stderr
     c.run("app", "rotate", "brief", "--finish")
     assert [app.http("GET", "/v1/kv/brief_kv/k")[0] for app in (old, new)] == [401, 404]
+    assert new.redis()("FUNCTION", "LOAD", LIBRARY % "hidden") == b"lib"
     c.run("index", "add", "brief_kv", "n")
     assert new.http("PUT", "/v1/session/create", {}, "consul")[0] == 200
     watch = c.connect(c.peers[0].http)
@@ -227,6 +236,7 @@ def test_credentials_overlap_until_the_rotation_is_finished(c, *_):
     assert "brief" not in c.run("namespaces", "ls").stdout + c.run("routes").stdout
     assert "brief" not in c.run("index", "ls").stdout
     successor = c.app("add", "brief")
+    assert successor.redis()("FCALL", "k", "0") == b"-ERR Function not found"
     assert successor.s3().list_objects_v2(Bucket="brief")["KeyCount"] == 0
     assert json.loads(successor.http("GET", "/v1/session/list", listener="consul")[1]) == []
     assert successor.http("PUT", "/v1/kv/brief_kv/k", "hidden")[0] == 201
