@@ -250,11 +250,17 @@ s3:
   # serve s3.listen over TLS, with the certificate and client CA of http.tls; if unset, TLS is used
   # whenever http.tls.cert_file is set
   # tls: 
+  # declares that the disks of all peers are encrypted, so that S3 clients may request server-side
+  # encryption (`AES256`); Gossamer itself does not encrypt its store
+  # disks_encrypted: false
 
 files:
   # how long a download can continue after its file was replaced or deleted; the disk space is freed
   # after this time
   # grace: 2m
+  # the length of a day in the lifecycle rules of all buckets; shorten it only in a cluster for
+  # tests
+  # lifecycle_day: 24h
 
 storage:
   # storage engine; the `memory` engine loses its data when the peer restarts (rocksdb|memory)

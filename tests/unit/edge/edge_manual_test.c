@@ -338,6 +338,7 @@ TEST(test_limits)
           "a `reset` event");
     limit(&page, "changes kept for resuming a watch", page_count(WATCH_LOG_MAX), "a `reset` event");
     limit(&page, "namespaces with settings", page_count(NAMESPACES_MAX), "409");
+    limit(&page, "namespaces with a quota", page_count(QUOTAS_MAX), "409");
     limit(&page, "uses of one invite", page_count(INVITE_USES_MAX), "400");
     limit(&page, "lifetime of an invite", page_time(INVITE_TTL_MAX_MS), "400");
     limit(&page, "service instances per cell", page_count(CATALOG_INSTANCES_MAX),
