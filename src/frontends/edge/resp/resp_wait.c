@@ -214,10 +214,11 @@ enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_run *run)
     return RESP_OP;
 }
 
-/* A wait in a moving namespace fails with NOT_READY. The next attempt waits for the move. */
+/* A wait in a moving namespace fails with NOT_READY. The next attempt waits for the move.
+ * A peer that does not know the time refuses a wait at once, so a retry would spin. */
 bool resp_wait_is_lost(const struct resp_run *run, const struct result *result)
 {
-    return run->asked == RUN_WAIT &&
+    return run->asked == RUN_WAIT && !result->lacks_time &&
            (result->status == STATUS_DEADLINE || result->status == STATUS_UNREACHABLE ||
             result->status == STATUS_NOT_READY);
 }

@@ -82,6 +82,21 @@ TEST(test_nothing_is_taken_for_who_has_gone)
     }
 }
 
+TEST(test_a_wait_ends_if_the_peer_does_not_know_the_time)
+{
+    const struct result refused = {
+        .status = STATUS_UNREACHABLE, .outcome = OUTCOME_NOT_STORED, .lacks_time = true};
+    struct owner *owner = owner_open();
+    struct client *client = &owner->client;
+
+    assert_true(redis_ask(client, "BLPOP a 0"));
+    while (!client->op.wait_ms)
+        assert_true(owner_answer(owner));
+    assert_false(redis_reply(client, &refused));
+    assert_has(client_take(client), "no majority confirms this peer's clock");
+    owner_close(owner);
+}
+
 /* For example, the peer has stalled, or the namespace is moving. The keys are then read again. */
 TEST(test_a_wait_that_nobody_answers_is_no_error)
 {
