@@ -142,6 +142,7 @@ struct backup_restore {
     struct slice name; /* the key in it, as in row names; empty: all */
     bool is_prefix;    /* `name` selects all keys that begin with it */
     bool is_replacing; /* the archive also overwrites newer values */
+    bool is_data_only; /* leaves out the policies and lifecycle rules of buckets */
     uint64_t number;   /* random and not 0: makes the new names of actors, chunks and extents */
     /* Receives a row that is not sent because the cluster has a newer value. May be NULL. The
      * results of OP_RESTORE name further such rows. */

@@ -145,6 +145,8 @@ bool file_value_is_manifest(struct slice meta);
 bool file_steps_are_own(struct slice steps);
 /* file_key_is_setting returns whether a key holds a setting of its bucket. */
 bool file_key_is_setting(struct slice key);
+/* file_key_is_rules returns whether that setting is the policy or the lifecycle rules. */
+bool file_key_is_rules(struct slice key);
 /* file_key_is_marker returns whether a key is the marker of an upload. It sorts before the upload's
  * chunks, and must be deleted before them, or the upload could commit without them. */
 bool file_key_is_marker(struct slice key);
@@ -411,6 +413,7 @@ struct file_versioning {
     bool may_erase;  /* the client may erase history that the operator has set up */
     /* Outcome, with base.versioned_ms and base.is_locked. */
     enum file_versioning_state state;
+    uint64_t revision; /* of FILE_VERSIONING_KEY */
     bool has_history;
     bool is_protected; /* the client must not erase any version */
     /* Private. */

@@ -183,7 +183,7 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
                        "restrict the access key to these buckets, separated by commas"},
     [OPTION_READ_ONLY] = {"read-only", 0, NULL, "allow the access key only to read"},
     [OPTION_PRIVILEGED] = {"privileged", 0, NULL,
-                           "let the access key erase history and lift locks that permit it"},
+                           "let the access key erase history and bypass governance retention"},
     [OPTION_LIST] = {"list", 0, NULL, "list the backups in a directory or below an S3 prefix"},
     [OPTION_INCREMENTAL] = {"incremental", 0, NULL,
                             "store only the changes since the previous backup"},
@@ -202,7 +202,7 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
     [OPTION_ACME] = {"acme", 0, "EMAIL",
                      "get certificates for routes from Let's Encrypt, and accept its terms"},
     [OPTION_DATA_ONLY] = {"data-only", 0, NULL,
-                          "restore no tokens, S3 keys, routes, indexes or certificates"},
+                          "restore no credentials, routes, indexes or bucket rules"},
 };
 
 #define APP_ADDRESS_HELP "host of the peer in the printed URLs (default 127.0.0.1)"

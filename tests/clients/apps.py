@@ -259,12 +259,23 @@ def test_many_applications_get_their_own_keyspace_events(c, shop, blog):
 
 
 def test_a_route_leads_to_s3(c, _, blog):
-    c.run("route", "add", "files.example", "_s3")
+    c.run("route", "add", "files.example", "_s3", "--cache", "8MB")
     link = urllib.parse.urlsplit(blog.s3("http://files.example").generate_presigned_url(
         "get_object", {"Bucket": "blog", "Key": "k"}))
     response = fetch(c.ports[0]["proxy"], "files.example", f"{link.path}?{link.query}")
     assert (response[0], response[2]) == (200, HIDDEN), response
     assert fetch(c.ports[0]["proxy"], "files.example", link.path)[0] == 403
+    blog.s3().put_object(Bucket="blog", Key="cached", Body=b"x", CacheControl="public, max-age=60")
+    query = urllib.parse.urlsplit(blog.s3("http://files.example").generate_presigned_url(
+        "get_object", {"Bucket": "blog", "Key": "cached"})).query
+
+    def get(query=""):
+        status, headers, _ = fetch(c.ports[0]["proxy"], "files.example", f"/blog/cached{query}")
+        return status, "hit" in headers["Cache-Status"]
+
+    assert [get(f"?{query}"), get(f"?{query}"), get()] == [(200, False), (200, False), (403, False)]
+    c.run("s3", "public", "add", "blog/cached")
+    assert [get(), get()] == [(200, False), (200, True)]
 
 
 def test_a_drain_ends_with_undrain_and_spares_the_last_instance(c, shop, _):

@@ -16,7 +16,8 @@ def test_signature_version_2(c):
     old.put_object(**at, Body=LARGE, ContentType="text/plain", Metadata={"b": "1", "a": "2"})
     assert old.list_objects(Bucket="second")["Contents"][0]["Key"] == at["Key"]
     assert old.head_object(**at, VersionId="null")["Metadata"] == {"a": "2", "b": "1"}
-    refused("SignatureDoesNotMatch", c.client("all", secret="wrong", signature="s3").get_object, **at)
+    refused("SignatureDoesNotMatch", c.client("all", secret="wrong", signature="s3").get_object,
+            **at)
 
     link = old.generate_presigned_url("get_object", at | {"ResponseContentType": "a/b"})
     assert "AWSAccessKeyId" in link
@@ -27,7 +28,8 @@ def test_signature_version_2(c):
                     old.generate_presigned_url("get_object", at, ExpiresIn=-5)):
         assert fetch(changed)[0] == 403, changed
 
-    link = old.generate_presigned_url("put_object", at | {"ContentType": "a/b", "Metadata": {"m": "1"}})
+    link = old.generate_presigned_url("put_object",
+                                      at | {"ContentType": "a/b", "Metadata": {"m": "1"}})
     assert fetch(link, "PUT", b"new", Content_Type="a/c")[0] == 403
     assert fetch(link, "PUT", b"new", Content_Type="a/b", x_amz_meta_m="1")[0] == 200
     assert c.other.head_object(**at)["Metadata"] == {"m": "1"}
@@ -58,7 +60,8 @@ def test_settings_are_stored_and_leave_with_their_bucket(c):
     for _ in range(2):
         c.s3.create_bucket(**at)
         refused("NoSuchTagSet", c.other.get_bucket_tagging, **at)
-        refused("ServerSideEncryptionConfigurationNotFoundError", c.other.get_bucket_encryption, **at)
+        refused("ServerSideEncryptionConfigurationNotFoundError", c.other.get_bucket_encryption,
+                **at)
         refused("InvalidTag", c.s3.put_bucket_tagging, **at, Tagging={"TagSet": tags})
         c.s3.put_bucket_tagging(**at, Tagging={"TagSet": tags[1:]})
         assert c.other.get_bucket_tagging(**at)["TagSet"] == tags[1:]
@@ -67,6 +70,12 @@ def test_settings_are_stored_and_leave_with_their_bucket(c):
         c.s3.put_bucket_encryption(**at, ServerSideEncryptionConfiguration=encryption("AES256"))
         assert "Contents" not in c.other.list_objects_v2(**at)
         c.s3.delete_bucket(**at)
+
+
+def test_a_new_bucket_can_have_tags(c):
+    assert send(c, "PUT", "tagged", b"<CreateBucketConfiguration><Tags><Tag><Key>a</Key><Value>"
+                b"&lt;</Value></Tag></Tags></CreateBucketConfiguration>")[0] == 200
+    assert c.other.get_bucket_tagging(Bucket="tagged")["TagSet"] == [{"Key": "a", "Value": "<"}]
 
 
 def test_encryption_is_reported_because_the_disks_are_declared_encrypted(c):
@@ -90,7 +99,8 @@ def test_object_attributes(c):
     assert found["ObjectParts"]["TotalPartsCount"] == 2
     assert found["ObjectParts"]["Parts"] == [{"PartNumber": 2, "Size": 3}]
     c.s3.put_object(**at, Body=b"x", ChecksumAlgorithm="CRC32")
-    found = c.other.get_object_attributes(**at, ObjectAttributes=["ETag", "Checksum", "ObjectParts"])
+    found = c.other.get_object_attributes(**at,
+                                          ObjectAttributes=["ETag", "Checksum", "ObjectParts"])
     assert (found["ETag"], found["Checksum"]["ChecksumCRC32"], "ObjectParts" in found) == (
         hashlib.md5(b"x").hexdigest(), "jNwWgw==", False)
 
@@ -129,14 +139,33 @@ def test_a_public_prefix_allows_only_reading_its_objects(c):
     refused("NoSuchBucketPolicy", c.other.get_bucket_policy, Bucket="site")
 
 
+def test_a_restore_says_that_it_makes_a_bucket_public_again(c):
+    c.s3.create_bucket(Bucket="former")
+    c.tool("s3", "public", "add", "former")
+    c.tool("backup", c.folder / "former", "--ns", "former")
+    c.tool("s3", "public", "rm", "former")
+    c.tool("restore", c.folder / "former", "--data-only")
+    assert fetch(url(c, "former/k"))[0] == 403
+    assert b"public access" in c.tool("restore", c.folder / "former").stderr
+    assert fetch(url(c, "former/k"))[0] == 404
+
+
 def test_patterns_and_listings_of_a_policy(c):
     c.s3.create_bucket(Bucket="patterns")
     set_policy(c, "patterns", allow("patterns", resource="/u/*/?.png"),
-               allow("patterns", "s3:ListBucket", "", Condition={"StringLike": {"s3:prefix": "u/*"}}))
+               allow("patterns", "s3:ListBucket", "",
+                     Condition={"StringLike": {"s3:prefix": "u/*"}}))
     expected = {"/u/a/b/%C3%BC.png": 404, "/u//a.png": 404, "/u/a/ab.png": 403, "/u/a/a.pngx": 403,
                 "?prefix=u/a": 200, "?list-type=2&prefix=u/": 200, "?prefix=u": 403, "": 403,
                 "?prefix=x&prefix=u/": 403, "?location": 403}
     assert {path: fetch(url(c, "patterns" + path))[0] for path in expected} == expected
+    limited = c.client("limited", buckets=["a", "b"])
+    assert b" a,b " in c.tool("s3", "key", "list").stdout
+    refused("NoSuchKey", limited.get_object, Bucket="patterns", Key="u/a/a.png")
+    refused("AccessDenied", limited.get_object, Bucket="patterns", Key="other")
+    refused("AccessDenied", limited.put_object, Bucket="patterns", Key="u/a/a.png")
+    c.tool("s3", "public", "rm", "patterns/u/")
+    assert fetch(url(c, "patterns?prefix=u/"))[0] == 403
 
 
 def test_a_policy_that_would_not_be_enforced_is_refused(c):
@@ -145,6 +174,7 @@ def test_a_policy_that_would_not_be_enforced_is_refused(c):
                    {"Action": "s3:*"}, {"Action": ["s3:GetObject", "s3:PutObject"]}, {"Action": []},
                    {"Resource": "arn:aws:s3:::strict2/*"}, {"Resource": "*"}, {"NotResource": "x"},
                    {"Resource": "arn:aws:s3:::strict/${aws:username}/*"}, {"Resource": 1},
+                   {"Resource": "arn:aws:s3:::strict"}, {"Action": "s3:ListBucket"},
                    {"Condition": {"IpAddress": {"aws:SourceIp": "10.0.0.0/8"}}},
                    {"Condition": {"StringEquals": {"s3:prefix": "a"}}}):
         refused("MalformedPolicy", c.s3.put_bucket_policy, Bucket="strict",
@@ -152,14 +182,16 @@ def test_a_policy_that_would_not_be_enforced_is_refused(c):
     assert not c.other.get_bucket_policy_status(Bucket="strict")["PolicyStatus"]["IsPublic"]
     key = "/v1/kv/strict/%01%01files/policy"
     c.api(key, "PUT", json.dumps({"Statement": [allow("strict")]}).encode())
-    c.api(key.replace("%01%01", "%00"), "PUT", json.dumps({"Statement": [allow("strict")]}).encode())
+    c.api(key.replace("%01%01", "%00"), "PUT",
+          json.dumps({"Statement": [allow("strict")]}).encode())
     assert fetch(url(c, "strict/k"))[0] == 403
 
 
 def test_an_acl_must_match_the_policy(c):
     c.s3.create_bucket(Bucket="acls")
     set_policy(c, "acls", allow("acls", resource="/open"))
-    for key, right, wrong in (("open", "public-read", "private"), ("shut", "private", "public-read")):
+    for key, right, wrong in (("open", "public-read", "private"),
+                              ("shut", "private", "public-read")):
         at = {"Bucket": "acls", "Key": key}
         refused("NoSuchKey", c.s3.get_object_acl, **at)
         c.s3.put_object(**at, ACL=right)

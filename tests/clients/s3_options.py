@@ -223,7 +223,8 @@ def test_what_cannot_change_a_request_is_accepted(c):
     assert c.s3.head_object(Bucket="lenient", Key="g")["Metadata"] == {"new": "1"}
     assert element(send(c, "GET", "lenient?continuation-token=&metadata=true"), "Key") == "f"
 
-    for method, url in (("PUT", "/f?renameObject"), ("PUT", "/f?partNumber=1"), ("PUT", "/f?newOperation"),
+    for method, url in (("PUT", "/f?renameObject"), ("PUT", "/f?partNumber=1"),
+                        ("PUT", "/f?newOperation"),
                         ("DELETE", "/f?versionid=null"), ("DELETE", "?website"),
                         ("GET", "/f?torrent"), ("GET", "?start-after=f")):
         assert send(c, method, "lenient" + url)[0] == 501, url

@@ -1,14 +1,21 @@
 """Checks Object Lock and lifecycle rules, with the cluster of files.py and days of one second."""
 import contextlib
 import json
+import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
+from http.client import HTTPResponse
+from urllib.parse import urlsplit
 
 import boto3
+from botocore.auth import S3SigV4QueryAuth
+from botocore.awsrequest import AWSRequest
+from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 from daemons import free_port, wait_until
 from files import LARGE, SECRET, main, ready_daemon, refused
+from s3_options import send
 
 BIG = LARGE[:(1 << 20) + 5]
 
@@ -53,10 +60,13 @@ def test_nothing_removes_a_version_in_compliance_mode(c):
     refused("InvalidBucketState", strong.put_bucket_versioning, Bucket="vault",
             VersioningConfiguration={"Status": "Suspended"})
     refused("BucketNotEmpty", strong.delete_bucket, Bucket="vault")
+    for verb in ("add", "rm"):
+        c.tool("s3", "public", verb, "vault")
     for method, path, body in (
             ("DELETE", "history/vault/small", None), ("DELETE", "history/vault/large", None),
             ("DELETE", "kv/vault/small", None), ("PUT", "kv/vault/small?ttl=1s", b"y"),
-            ("DELETE", "kv/vault?prefix=&confirm=vault", None), ("DELETE", "namespaces/vault", None),
+            ("DELETE", "kv/vault?prefix=&confirm=vault", None),
+            ("DELETE", "namespaces/vault", None),
             ("PUT", "files/vault/small", b"y"), ("DELETE", "files/vault/small", None),
             *(("PATCH", "namespaces/vault", json.dumps(change).encode()) for change in (
                 {"history": "off"}, {"history": "1s"}, {"history": None}, {"history_bytes": 1},
@@ -65,13 +75,58 @@ def test_nothing_removes_a_version_in_compliance_mode(c):
         assert c.api(f"/v1/{path}", method, body)[0] == 409, (method, path, body)
     for line in ("EXPIRE small 1", "DEL small", "RENAME small other", "FLUSHDB"):
         assert c.command(line, "vault").startswith(b"-"), line
-    assert b"Object Lock" in c.tool("rollback", "vault/small", "--to", "now", "--yes", code=4).stderr
+    assert b"Object Lock" in c.tool("rollback", "vault/small", "--to", "now", "--yes",
+                                    code=4).stderr
     assert b"Object Lock" in c.tool("restore", str(c.folder / "vault.backup"), "--replace", "--yes",
                                     code=8).stderr
     wait_until("the replaced chunks are deleted",
                lambda: not any(row["size"] == 1 << 20 for row in c.keys("vault")))
     assert c.other.get_object(**large)["Body"].read() == BIG
     assert c.read("vault", "small") == b"x"
+
+
+def test_a_deletion_that_began_before_the_lock_erases_nothing(c):
+    c.s3.create_bucket(Bucket="late")
+    c.s3.put_bucket_versioning(Bucket="late", VersioningConfiguration={"Status": "Enabled"})
+    at = put(c, "late", body=BIG)
+    c.s3.delete_object(Bucket="late", Key="k")
+    body = (f"<Delete><Object><Key>k</Key><VersionId>{at['VersionId']}</VersionId></Object>"
+            "</Delete>").encode()
+    request = AWSRequest("POST", f"http://127.0.0.1:{c.ports[0]}/late?delete")
+    S3SigV4QueryAuth(Credentials("all", SECRET), "s3", "anywhere").add_auth(request)
+    link = urlsplit(request.url)
+    with socket.create_connection((link.hostname, link.port)) as stream:
+        stream.sendall(f"POST {link.path}?{link.query} HTTP/1.1\r\nHost: {link.netloc}\r\n"
+                       f"Content-Length: {len(body)}\r\nExpect: 100-continue\r\n\r\n".encode())
+        assert stream.recv(99).startswith(b"HTTP/1.1 100")
+        c.s3.put_object_lock_configuration(
+            Bucket="late", ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
+        c.s3.put_object_legal_hold(**at, LegalHold={"Status": "ON"})
+        stream.sendall(body)
+        response = HTTPResponse(stream)
+        response.begin()
+        assert b"<Error>" in response.read()
+    c.s3.create_bucket(Bucket="later")
+    c.s3.put_object(Bucket="later", Key="k", Body=BIG)
+    c.s3.delete_object(Bucket="later", Key="k")
+    wait_until("a later record is collected", lambda: not c.keys("later"))
+    assert c.other.get_object(**at)["Body"].read() == BIG
+
+
+def test_a_namespace_in_use_is_not_locked_by_mistake(c):
+    c.s3.create_bucket(Bucket="used")
+    c.command("RPUSH jobs a", "used")
+    refused("BucketAlreadyOwnedByYou", locked_bucket, c=c, bucket="used")
+    assert c.command("DEL jobs", "used").startswith(b":1")
+    for key in ("lock/0", "policy", "lifecycle"):
+        assert c.api(f"/v1/kv/unknown/%00files/{key}", "PUT", b"x")[0] == 409
+
+
+def test_only_a_privileged_key_deletes_a_bucket_with_the_operators_history(c):
+    c.tool("namespaces", "set", "kept", "conflict=strong", "history=1d")
+    c.s3.put_bucket_versioning(Bucket="kept", VersioningConfiguration={"Status": "Enabled"})
+    refused("AccessDenied", c.s3.delete_bucket, Bucket="kept")
+    c.client("strong", privileged=True).delete_bucket(Bucket="kept")
 
 
 def test_a_version_can_be_deleted_when_its_retention_ends(c):
@@ -87,7 +142,8 @@ def test_a_version_can_be_deleted_when_its_retention_ends(c):
     c.s3.create_bucket(Bucket="brief")
     refused("ObjectLockConfigurationNotFoundError", c.other.get_object_lock_configuration,
             Bucket="brief")
-    refused("InvalidRequest", c.s3.put_object, Bucket="brief", Key="k", ObjectLockLegalHoldStatus="ON")
+    refused("InvalidRequest", c.s3.put_object, Bucket="brief", Key="k",
+            ObjectLockLegalHoldStatus="ON")
     assert c.api("/v1/files/brief/k", "PUT", b"x")[0] == 201
 
 
@@ -121,7 +177,8 @@ def test_a_version_is_never_both_held_and_deleted(c):
     with ThreadPoolExecutor(2) as pool:
         for i in range(20):
             at = put(c, "race", f"k{i}")
-            held = pool.submit(succeeds, c.s3.put_object_legal_hold, **at, LegalHold={"Status": "ON"})
+            held = pool.submit(succeeds, c.s3.put_object_legal_hold, **at,
+                               LegalHold={"Status": "ON"})
             deleted = pool.submit(succeeds, c.other.delete_object, **at)
             assert held.result() != deleted.result()
             assert succeeds(c.s3.head_object, **at) == held.result()
@@ -164,7 +221,8 @@ def keys(c, bucket):
 
 def versions(c, bucket):
     found = c.other.list_object_versions(Bucket=bucket)
-    return {row["VersionId"] for kind in ("Versions", "DeleteMarkers") for row in found.get(kind, [])}
+    return {row["VersionId"] for kind in ("Versions", "DeleteMarkers") for row in found.get(kind,
+                                                                                            [])}
 
 
 def test_rules_expire_objects_by_prefix_tag_and_size(c):
@@ -172,16 +230,21 @@ def test_rules_expire_objects_by_prefix_tag_and_size(c):
     started = time.monotonic()
     for key, body, tags in (("logs/a", BIG, ""), ("logs/b/c", b"", ""), ("logsx", b"", ""),
                             ("t/both", BIG, "k=a%20b&z=1&y=2"), ("t/one", b"", "k=a%20b"),
-                            ("t/other", b"", "k=a%20bc&z=1"), ("s/3", b"123", ""), ("s/4", b"1234", ""),
-                            ("s/5", b"12345", ""), ("off", b"", ""), ("late", b"", ""), ("dated", b"", "")):
+                            ("t/other", b"", "k=a%20bc&z=1"), ("s/3", b"123", ""),
+                            ("s/4", b"1234", ""),
+                            ("s/5", b"12345", ""), ("off", b"", ""), ("late", b"", ""),
+                            ("dated", b"", "")):
         c.s3.put_object(Bucket="aging", Key=key, Body=body, Tagging=tags)
     uploads = [c.s3.create_multipart_upload(Bucket="aging", Key=key) for key in ("logs/u", "u")]
     soon = {"Expiration": {"Days": 2}}
     set_rules(
         c.s3, "aging",
-        {"Filter": {"Prefix": "logs/"}, "AbortIncompleteMultipartUpload": {"DaysAfterInitiation": 1}} | soon,
-        {"Filter": {"And": {"Tags": [{"Key": "z", "Value": "1"}, {"Key": "k", "Value": "a b"}]}}} | soon,
-        {"Filter": {"And": {"Prefix": "s/", "ObjectSizeGreaterThan": 3, "ObjectSizeLessThan": 5}}} | soon,
+        {"Filter": {"Prefix": "logs/"},
+         "AbortIncompleteMultipartUpload": {"DaysAfterInitiation": 1}} | soon,
+        {"Filter": {"And": {"Tags": [{"Key": "z", "Value": "1"},
+                                     {"Key": "k", "Value": "a b"}]}}} | soon,
+        {"Filter": {"And": {"Prefix": "s/", "ObjectSizeGreaterThan": 3,
+                            "ObjectSizeLessThan": 5}}} | soon,
         {"Filter": {"Prefix": "off"}, "Status": "Disabled"} | soon,
         {"Filter": {"Prefix": "late"}, "Expiration": {"Date": "2999-01-01T00:00:00Z"}},
         {"Filter": {"Prefix": "dated"}, "Expiration": {"Date": "2020-01-01T00:00:00Z"}})
@@ -190,9 +253,11 @@ def test_rules_expire_objects_by_prefix_tag_and_size(c):
     assert time.monotonic() - started > 2
     wait_until("all have expired", lambda: len(keys(c, "aging")) <= 7)
     assert keys(c, "aging") == ["late", "logsx", "off", "s/3", "s/5", "t/one", "t/other"]
-    wait_until("the upload is aborted", lambda: [row["UploadId"] for row in c.other.list_multipart_uploads(
+    wait_until("the upload is aborted",
+               lambda: [row["UploadId"] for row in c.other.list_multipart_uploads(
         Bucket="aging")["Uploads"]] == [uploads[1]["UploadId"]])
-    wait_until("the chunks are freed", lambda: all(row["size"] < 1 << 20 for row in c.keys("aging")))
+    wait_until("the chunks are freed",
+               lambda: all(row["size"] < 1 << 20 for row in c.keys("aging")))
 
 
 def test_rules_delete_old_versions_and_markers_but_no_locked_version(c):
@@ -226,7 +291,13 @@ def test_a_rule_that_would_not_be_applied_is_refused(c):
             ("MalformedXML", [{"Filter": {"Prefix": "a", "And": {"Prefix": "b"}}} | day]),
             ("AccessDenied", [{"NoncurrentVersionExpiration": {"NoncurrentDays": 1}}])):
         refused(code, lambda rules=rules: set_rules(c.s3, "ruled", *rules))
-    refused("NoSuchLifecycleConfiguration", c.other.get_bucket_lifecycle_configuration, Bucket="ruled")
+    for text in ("t/", "<Prefix><X>t/</X></Prefix>", "<And>t/</And>"):
+        assert send(c, "PUT", "ruled?lifecycle", (
+            f"<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter>{text}</Filter>"
+            "<Expiration><Days>1</Days></Expiration></Rule></LifecycleConfiguration>"
+        ).encode())[0] in (400, 501)
+    refused("NoSuchLifecycleConfiguration", c.other.get_bucket_lifecycle_configuration,
+            Bucket="ruled")
 
 
 if __name__ == "__main__":

@@ -145,7 +145,7 @@ const struct dialog_step DIALOGS_S3[] = {
     ASK("GET " OBJECT "?tagging=", "200*<Key>k</Key>*"),
     ASK("PUT " OBJECT "?tagging=|<!DOCTYPE a><Tagging><TagSet/></Tagging>", "400*MalformedXML*"),
     ASK("PUT " OBJECT "\nx-amz-acl: public-read|other", "501*NotImplemented*"),
-    ASK("PUT " OBJECT "?acl=|other", "501*NotImplemented*"),
+    ASK("PUT " OBJECT "?torrent=|other", "501*NotImplemented*"),
     ASK("GET " OBJECT "?v=2\nx-amz-checksum-mode: enabled", "200*crc32: " CRC_OF_SHORT "\r*|short"),
     ASK("GET /absent-$k/a", "404*NoSuchBucket*"),
     ASK("DELETE " OBJECT, "204*"),

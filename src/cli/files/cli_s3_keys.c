@@ -77,16 +77,19 @@ int cli_s3_key_list(struct cli *cli)
 {
     static const struct cli_column columns[] = {
         {"ID", "access_key_id", false}, {"NAME", "name", false},
-        {"BUCKET", "buckets", false},   {"READ-ONLY", "read_only", false},
+        {"BUCKET", "bucket", false},    {"READ-ONLY", "read_only", false},
         {"CREATED", "created", false},  {"PRIVILEGED", "privileged", false}};
     json_auto_t *json = NULL;
     int code = cli_get_answer(cli, "/v1/s3/keys", &json);
-    json_t *key;
-    size_t at;
+    json_t *key, *name;
+    size_t at, i;
 
     json_array_foreach (json_object_get(json, "keys"), at, key)
-        if (!json_object_get(key, "buckets")) /* from an older peer */
-            (void)json_object_set(key, "buckets", json_object_get(key, "bucket"));
+        json_array_foreach (json_object_get(key, "buckets"), i, name)
+            if (i > 0 && !cli->is_json)
+                (void)json_object_set_new(
+                    key, "bucket",
+                    json_pack("s++", cli_string(key, "bucket"), ",", json_string_value(name)));
     if (json)
         code = cli_list(json_object_get(json, "keys"), COLUMNS(columns),
                         "there are no access keys; create one with `gossamer s3 key add NAME`");

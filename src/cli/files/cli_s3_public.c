@@ -59,19 +59,36 @@ static int public_write(const struct cli *cli, struct public_policy *policy, con
                       done);
 }
 
-/* Removes the resource from all statements, and returns whether one had it. */
+/* Removes a value from a list, and returns whether it was there. */
+static bool public_remove(json_t *list, const json_t *value)
+{
+    size_t size = json_array_size(list);
+
+    for (size_t i = size; i-- > 0;)
+        if (json_equal(json_array_get(list, i), value))
+            (void)json_array_remove(list, i);
+    return json_array_size(list) < size;
+}
+
+/* Removes the prefix from the resources and the conditions, and returns whether it was in one. */
 static bool public_drop(struct public_policy *policy)
 {
     json_t *statements = public_list(policy->json, "Statement");
+    json_auto_t *prefix = json_string(policy->prefix),
+                *pattern = json_pack("s+", policy->prefix, "*");
     bool is_found = false;
 
     for (size_t i = json_array_size(statements); i-- > 0;) {
-        json_t *resources = public_list(json_array_get(statements, i), "Resource");
+        json_t *statement = json_array_get(statements, i);
+        json_t *resources = public_list(statement, "Resource");
+        json_t *test =
+            json_object_iter_value(json_object_iter(json_object_get(statement, "Condition")));
+        json_t *prefixes = public_list(test, "s3:prefix");
 
-        for (size_t k = json_array_size(resources); k-- > 0;)
-            if (json_equal(json_array_get(resources, k), policy->resource))
-                is_found |= json_array_remove(resources, k) == 0;
-        if (json_array_size(resources) == 0)
+        is_found |= public_remove(resources, policy->resource);
+        is_found |= public_remove(prefixes, prefix);
+        is_found |= public_remove(prefixes, pattern);
+        if (json_array_size(resources) == 0 || (test && json_array_size(prefixes) == 0))
             (void)json_array_remove(statements, i);
     }
     return is_found;

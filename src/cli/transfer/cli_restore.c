@@ -55,6 +55,7 @@ static int restore_select(struct restore *restore)
     if (ns_size > 0)
         memcpy(restore->ns, ns ? ns : text, ns_size);
     restore->flow.ns = slice_text(restore->ns);
+    restore->flow.is_data_only = restore->cli->options[OPTION_DATA_ONLY] != NULL;
     return CLI_DONE;
 }
 
@@ -109,6 +110,13 @@ static void restore_survey(void *context, enum archive_kind kind, struct slice b
         cli_seeded_note(&restore->seeded, row, &object);
         if (restore->flow.is_replacing)
             restore_warn_of_versioning(&row, &object);
+        if (file_key_is_rules(row.name) && !crdt_object_is_dead(&object, 0))
+            fprintf(stderr,
+                    "warning: the backup has the %s of the bucket \"%.*s\"; --data-only leaves "
+                    "that out\n",
+                    slice_equal(row.name, slice_text(FILE_POLICY_KEY)) ? "public access"
+                                                                       : "lifecycle rules",
+                    (int)row.ns.size, (const char *)row.ns.data);
     }
 }
 

@@ -29,6 +29,8 @@ bool backup_restore_selects(const struct backup_restore *restore, const struct r
 {
     struct slice key = backup_row_key(row->name);
 
+    if (restore->is_data_only && file_key_is_rules(key))
+        return false;
     if (restore->ns.size > 0 && !slice_equal(row->ns, restore->ns))
         return restore->name.size == 0 && restore_is_retry_in(row, restore->ns);
     return restore->name.size == 0 || (restore->is_prefix ? slice_has_prefix(key, restore->name)

@@ -52,6 +52,12 @@ bool file_key_is_setting(struct slice key)
     return false;
 }
 
+bool file_key_is_rules(struct slice key)
+{
+    return slice_equal(key, slice_text(FILE_POLICY_KEY)) ||
+           slice_equal(key, slice_text(FILE_LIFECYCLE_KEY));
+}
+
 static bool bucket_take_setting(struct file_bucket_delete *deletion);
 
 static bool bucket_setting_deleted(struct flow *flow, const struct result *result)

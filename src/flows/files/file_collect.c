@@ -142,6 +142,33 @@ static bool collect_file_read(struct flow *flow, const struct result *result)
     return collect_chunk(collect);
 }
 
+static flow_step collect_erase;
+
+static bool collect_erase_op(struct file_collect *collect, flow_step *step, enum op_kind kind)
+{
+    struct file_flow *base = &collect->base;
+    struct manifest record = collect_record(collect);
+    const uint8_t *id = record.attributes.data + collect->erased;
+    struct dot version = {.actor = bytes_load_u64(id), .stamp = bytes_load_u64(id + 8)};
+
+    base->path = record.path;
+    if (kind == OP_GET)
+        return file_get(base, step, &(struct file_past){.version = version});
+    file_op(base, step, OP_PURGE, base->bucket, base->path);
+    base->flow.op.purge.version = version;
+    collect->erased += sizeof version;
+    return true;
+}
+
+/* The record may come from a deletion that did not know of the lock. So a version that still
+ * exists in a locked bucket stays, with its chunks, until a client deletes it again. */
+static bool collect_version_read(struct flow *flow, const struct result *result)
+{
+    return file_is_absent(result)
+               ? collect_erase_op((struct file_collect *)flow, collect_erase, OP_PURGE)
+               : collect_done(flow, result);
+}
+
 /* The client that wrote an erased record may not have finished. Several versions can list the same
  * extents, so all of them are erased before the chunks. */
 static bool collect_erase(struct flow *flow, const struct result *result)
@@ -157,11 +184,8 @@ static bool collect_erase(struct flow *flow, const struct result *result)
     if (collect->use != USE_ERASED || !collect->has_history ||
         reader_left(&in) < sizeof(struct dot))
         return file_op(base, collect_file_read, OP_GET, base->bucket, record.path);
-    file_op(base, collect_erase, OP_PURGE, base->bucket, record.path);
-    flow->op.purge.version.actor = read_u64(&in);
-    flow->op.purge.version.stamp = read_u64(&in);
-    collect->erased = in.at;
-    return true;
+    return base->is_locked ? collect_erase_op(collect, collect_version_read, OP_GET)
+                           : collect_erase_op(collect, collect_erase, OP_PURGE);
 }
 
 static bool collect_claimed(struct flow *flow, const struct result *result)

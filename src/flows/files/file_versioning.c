@@ -24,6 +24,7 @@ static bool versioning_found(struct flow *flow, const struct result *result)
         return false;
     if (result->status != STATUS_OK)
         return file_fail(&versioning->base, result);
+    versioning->revision = result->values[0].revision;
     in = reader_over(result->values[0].body);
     versioning->state = read_u8(&in) == VERSIONING_ENABLED && versioning->has_history
                             ? VERSIONING_ENABLED

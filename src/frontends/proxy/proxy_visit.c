@@ -215,6 +215,14 @@ static enum proxy_cached visit_begin(struct proxy_visit *visit, const struct pro
     return visit_ask(visit, ask);
 }
 
+/* Only the S3 API can tell whether a signature is valid, and whether its object is public. */
+static bool may_be_signed(const struct proxy_route *route, const struct proxy_head *head)
+{
+    return slice_equal(route->route.service, slice_text(S3_SERVICE)) &&
+           (proxy_shown_by(head) & SHOWN_PASSWORD ||
+            memchr(head->target.data, '?', head->target.size));
+}
+
 enum proxy_cached proxy_cache_enter(struct proxy *proxy, const struct proxy_ask *ask,
                                     struct proxy_visit *visit)
 {
@@ -242,7 +250,9 @@ enum proxy_cached proxy_cache_enter(struct proxy *proxy, const struct proxy_ask 
     proxy_page_heed(visit->page);
     if (proxy_is_read(ask->head)) {
         visit->why = "bypass";
-        return is_for_instance(ask->head) ? PROXY_CACHE_ASK : visit_begin(visit, ask);
+        return is_for_instance(ask->head) || may_be_signed(route, ask->head)
+                   ? PROXY_CACHE_ASK
+                   : visit_begin(visit, ask);
     }
     visit->why = "method";
     visit->is_change = !route->cache->is_immutable && !proxy_is_method(ask->head, "OPTIONS") &&

@@ -238,6 +238,7 @@ bool node_erase_step(struct node *node, struct node_group *group)
     node->state.erase->done = group->oks;
     group->parent->deadline = node->now + ERASE_KEY_US;
     in.at = group->name_at;
+    node->state.erase->is_cancelled |= node_history_forbids(node, &group->parent->op);
     if (node->state.erase->is_cancelled || node->state.erase->is_paused ||
         group->open >= ERASE_OPEN_MAX || (reader_left(&in) == 0 && group->is_asked))
         return false;

@@ -26,6 +26,7 @@ struct task_settings {
         SETTINGS_CONFIRM /* waits until a quorum has stored them */
     } stage;
     bool is_created;
+    bool is_deleting; /* the deletion has been proposed, and the history is still there */
 };
 #define SETTINGS(task) TASK_STATE(task, struct task_settings)
 
@@ -124,11 +125,26 @@ static enum status space_confirm(struct node *node, const struct op *op)
     return op->lock ? node_nslock_save(node, op->lock) : STATUS_OK;
 }
 
+/* Discards the history of a namespace that has been deleted, and returns whether it has been. This
+ * must not happen earlier: if the deletion failed, it would destroy versions written afterwards. */
+static bool space_discard_history(struct node *node, struct slice ns)
+{
+    const struct space_record *record = place_spaces_find(node->spaces, ns);
+
+    if (!record || !record->is_deleted)
+        return false;
+    node_policy_lock(node, ns, false);
+    (void)node_policy_set(node, ns, 0, 0);
+    return true;
+}
+
 /* Finishes a change that involves other peers. */
 static void space_end(struct node *node, struct node_task *task, enum status stored)
 {
     enum status status = space_saved(node, &task->op, stored);
 
+    if (SETTINGS(task)->is_deleting && space_discard_history(node, task->op.ns))
+        SETTINGS(task)->is_deleting = false;
     if (status == STATUS_OK && !task->op.space.is_dry_run &&
         (status = space_confirm(node, &task->op)) == STATUS_INCOMPLETE) {
         SETTINGS(task)->stage = SETTINGS_CONFIRM;
@@ -159,13 +175,13 @@ static void space_write(struct node *node, struct node_task *task, bool is_empty
         (op->lock && !node_nslock_is_held(node, op->lock))) {
         status = STATUS_UNREACHABLE;
     } else if (op->kind == OP_SPACE_DELETE) {
-        if (is_empty) {
-            node_policy_lock(node, op->ns, false);
-            (void)node_policy_set(node, op->ns, 0, 0);
+        SETTINGS(task)->is_deleting = is_empty;
+        if (is_empty)
             node_space_end_snapshots(node, op->ns);
-        }
         status = is_empty ? node_space_publish(node, op, &none) : STATUS_CONFLICT;
     } else {
+        if (op->lock && !op->space.is_dry_run) /* the peer that deleted it may have crashed */
+            (void)space_discard_history(node, op->ns);
         SETTINGS(task)->is_created = !node_space_is_there(place_spaces_find(node->spaces, op->ns));
         status = node_space_store(node, op, is_empty);
     }
@@ -290,7 +306,9 @@ static void space_files_listed(struct node *node, struct node_task *task,
 /* Returns whether a change that needs an empty namespace would discard its history unasked. */
 static bool space_keeps_history(const struct node *node, const struct op *op)
 {
-    return node_history_is_set(node, op->ns) &&
+    const struct space_record *record = place_spaces_find(node->spaces, op->ns);
+
+    return node_history_is_set(node, op->ns) && !(record && record->is_deleted) &&
            !(op->space.has_history && op->space.history_ms == 0);
 }
 

@@ -99,7 +99,8 @@ uint64_t node_any_down(struct node *node)
 
 bool node_is_too_old(const struct node *node, uint32_t features)
 {
-    bool needs_current = node->spaces && place_spaces_had_together(node->spaces);
+    bool needs_current =
+        (node->spaces && place_spaces_had_together(node->spaces)) || node->history.locked_count > 0;
 
     return (~features & (RELEASE_PREVIOUS | (needs_current ? RELEASE_CURRENT : 0))) != 0;
 }

@@ -83,6 +83,7 @@ TEST(test_conditions)
                                            rows[i].modified_since,
                                            rows[i].unmodified_since,
                                            0,
+                                           0,
                                            0};
 
         assert_int_equal(file_condition_check(&condition, &(struct file_info){.modified_ms = 5999}),

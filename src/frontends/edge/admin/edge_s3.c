@@ -1,6 +1,5 @@
 /* edge_s3.c: the routes under /v1/s3, for what an operator sets up for S3 clients. */
 #include "edge_admin.h"
-#include "http/edge_policy.h"
 
 /* --- access keys. The client chooses the id and the secret, so it can keep those of another
  * server. Only a backup requests secrets. */
@@ -163,6 +162,7 @@ enum edge_verdict edge_s3_policy(struct edge_call *call)
     call->op->key = slice_text(FILE_POLICY_KEY);
     call->op->consistency = CONSISTENCY_QUORUM;
     call->op->sloppy = SLOPPY_NO;
+    call->op->honors_object_lock = true; /* a policy cannot remove a version */
     return bucket_is_known(call) && (call->op->kind == OP_GET || edge_condition_parse(call))
                ? VERDICT_OP
                : VERDICT_FAULT;
@@ -223,7 +223,7 @@ enum edge_verdict edge_s3_lock(struct edge_call *call)
         return VERDICT_FAULT;
     if (edge_bucket_serves_clients(call->edge, call->slot->ns))
         return edge_call_fault(call, PROBLEM_CONFLICT,
-                               "this namespace belongs to Redis or Consul clients");
+                               "this namespace belongs to Redis, etcd or Consul clients");
     if (!(versioning = edge_call_state(call, sizeof *versioning)))
         return VERDICT_FAULT;
     call->slot->close = lock_close;

@@ -205,9 +205,8 @@ static const char *proxy_clash(const struct route *route)
     if (route->service.size == 0)
         return "a route needs a service, a deployment or a redirect; PUT replaces the whole route";
     if (slice_equal(route->service, slice_text(S3_SERVICE)) &&
-        (route->port > 0 || !slice_equal(route->path, slice_text("/")) || route->cache > 0))
-        return "a route to " S3_SERVICE " needs a host of its own, and cannot have a path, a TCP "
-               "port or a cache";
+        (route->port > 0 || !slice_equal(route->path, slice_text("/"))))
+        return "a route to " S3_SERVICE " needs a host of its own, without a path or a TCP port";
     if (route->port > 0 && is_http)
         return "a TCP route cannot have the fields `host`, `path`, `key`, `reads`, `rate`, "
                "`cache_bytes`, `hedge` or `sticky`";

@@ -2,7 +2,6 @@
  * it on the same row that runs, so a permission cannot be checked on one path and used on another.
  */
 #include "edge_api_impl.h"
-#include "http/edge_policy.h"
 
 #define DEADLINE_TIMEOUT_MS 2000u
 #define DEADLINE_BYTES_PER_MS 1024u

@@ -25,7 +25,10 @@ int edge_database_number(const struct edge *edge, struct slice app, struct slice
 bool edge_key_is_writable(const struct edge *edge, struct slice ns, struct slice key,
                           struct edge_fault *fault)
 {
-    if (!file_key_is_internal(key) || !edge_is_strong(edge, ns))
+    /* A peer that is cut off may not know of a new bucket. A chunk that it stores has no effect,
+     * but a setting or a lock would. */
+    if (!file_key_is_internal(key) ||
+        (!edge_is_strong(edge, ns) && (file_key_is_chunk(key) || file_key_is_marker(key))))
         return true;
     return edge_refuse(fault, PROBLEM_TYPE_MISMATCH,
                        "The key holds a part of a large file, or a setting of its bucket: use "

@@ -31,6 +31,7 @@ bool edge_bucket_serves_clients(const struct edge *edge, struct slice ns)
     const struct edge_config *config = &edge->config;
 
     return (config->awaited && edge_database_number(edge, SLICE_NONE, ns) >= 0) ||
+           (config->etcd_ns && slice_equal(ns, slice_text(config->etcd_ns))) ||
            slice_equal(ns, slice_text(config->consul_ns ? config->consul_ns : CONSUL_KV_NS));
 }
 

@@ -15,7 +15,8 @@ void edge_file_prepare(const struct edge *edge, struct file_flow *flow, struct s
                        struct slice path);
 /* edge_file_is_path returns whether a file may have this name. If not, it sets `fault`. */
 bool edge_file_is_path(struct edge_fault *fault, struct slice path);
-/* edge_bucket_serves_clients returns whether Redis or Consul clients rely on the namespace. */
+/* edge_bucket_serves_clients returns whether Redis, etcd or Consul clients rely on the namespace.
+ */
 bool edge_bucket_serves_clients(const struct edge *edge, struct slice ns);
 /* edge_file_condition copies the conditions of a request. */
 struct file_condition edge_file_condition(struct edge_call *call);

@@ -4,6 +4,7 @@
 #define GOSSAMER_EDGE_HTTP_H
 
 #include "edge_file.h"
+#include "edge_policy.h"
 #include "edge_state.h"
 #include "text/edge_text.h"
 

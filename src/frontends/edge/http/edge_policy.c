@@ -78,6 +78,7 @@ static const char *policy_check_statement(const json_t *statement, struct slice 
     const json_t *actions = json_object_get(statement, "Action");
     const json_t *resources = json_object_get(statement, "Resource");
     const json_t *condition = json_object_get(statement, "Condition");
+    bool applies = false;
 
     if (edge_json_unknown(statement, "Sid Effect Principal Action Resource Condition") ||
         !policy_text_is(json_object_get(statement, "Effect"), "Allow") ||
@@ -94,10 +95,17 @@ static const char *policy_check_statement(const json_t *statement, struct slice 
             return "the only Condition is StringEquals or StringLike on s3:prefix, for "
                    "s3:ListBucket";
     }
-    policy_each (resource, resources)
-        if (!policy_resource(resource, bucket))
+    policy_each (resource, resources) {
+        const char *rest = policy_resource(resource, bucket);
+
+        if (!rest)
             return "a Resource must be " ARN "BUCKET or " ARN "BUCKET/PATTERN, for this bucket";
-    return NULL;
+        policy_each (action, actions)
+            applies |= (policy_action_of(action) >= POLICY_LIST) == !rest[0];
+    }
+    return applies ? NULL
+                   : "no Action applies to a Resource: reading needs BUCKET/PATTERN, and listing "
+                     "needs BUCKET";
 }
 
 static json_t *policy_parse(struct slice text)

@@ -215,7 +215,8 @@ struct resp {
     uint32_t near;            /* of those that are begun: they have slots */
     struct resp_track *track; /* owned; NULL: it is not told of changes (resp_track.c) */
     struct blob *functions;   /* owned; the libraries that the command in flight uses, or NULL */
-    char *name;               /* owned; CLIENT SETNAME, NULL: none */
+    struct shared_op_room op_room;
+    char *name;          /* owned; CLIENT SETNAME, NULL: none */
     uint8_t *spelled;    /* owned; the name of a key that has another one, NULL before the first */
     char library[2][64]; /* CLIENT SETINFO: its name and version */
     uint8_t ns_size;

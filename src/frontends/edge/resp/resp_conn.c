@@ -300,6 +300,7 @@ static void resp_close(struct edge_conn *conn)
     resp_monitor_set(resp, false);
     list_remove(&resp->in_redis);
     blob_drop(&resp->functions);
+    blob_drop(&resp->op_room.value);
     free(resp->name);
     free(resp->spelled);
 }

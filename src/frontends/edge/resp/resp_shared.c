@@ -34,7 +34,7 @@ static struct resp_shared *shared_of(const struct edge *edge)
     return &resp_peer(edge)->shared;
 }
 
-/* Builds a read of the key in shared->key. */
+/* Builds a read of the key in call->resp->op_room. */
 static bool shared_get(struct resp_call *call, enum shared_op op)
 {
     call->slot->resp.shared.op = (uint8_t)op;
@@ -42,17 +42,20 @@ static bool shared_get(struct resp_call *call, enum shared_op op)
                             .consistency = CONSISTENCY_QUORUM,
                             .is_brief = true,
                             .ns = slice_text(RESP_NAMESPACE),
-                            .key = slice_text(shared_of(call->conn->edge)->key)};
+                            .key = slice_text(call->resp->op_room.key)};
     call->op->kv.is_fresh = true;
     return true;
 }
 
-static bool shared_put(struct resp_call *call, enum shared_op op, struct slice value,
+/* Takes over the reference to `value`. */
+static bool shared_put(struct resp_call *call, enum shared_op op, struct blob *value,
                        uint64_t ttl_ms)
 {
     (void)shared_get(call, op);
+    blob_drop(&call->resp->op_room.value);
+    call->resp->op_room.value = value;
     call->op->kind = OP_PUT;
-    call->op->kv = (struct op_kv){.body = value, .ttl_ms = ttl_ms};
+    call->op->kv = (struct op_kv){.body = blob_slice(value), .ttl_ms = ttl_ms};
     return true;
 }
 
@@ -135,9 +138,9 @@ void resp_shared_close(struct edge *edge)
 
 /* --- the generation */
 
-static void shared_name_generation(struct resp_shared *shared)
+static void shared_name_generation(struct resp_call *call)
 {
-    (void)snprintf(shared->key, sizeof shared->key, "generation");
+    (void)snprintf(call->resp->op_room.key, SHARED_KEY_SIZE, "generation");
 }
 
 static uint64_t shared_flushes(const struct edge *edge)
@@ -164,7 +167,7 @@ static bool shared_check(struct resp_call *call, bool needs_exact)
     shared->check_at = call->conn->now + CHECK_US;
     work->is_checked = needs_exact;
     work->subject = shared_flushes(call->conn->edge);
-    shared_name_generation(shared);
+    shared_name_generation(call);
     (void)shared_get(call, needs_exact ? SHARED_GET_GENERATION : SHARED_PEEK_GENERATION);
     call->op->consistency = needs_exact ? CONSISTENCY_QUORUM : CONSISTENCY_ONE;
     return true;
@@ -216,6 +219,7 @@ bool resp_shared_flush(struct resp_call *call)
 {
     struct resp_shared *shared = shared_of(call->conn->edge);
     struct shared_work *work = &call->slot->resp.shared;
+    uint8_t value[sizeof(uint64_t)];
 
     if (work->last_op == SHARED_PUT_GENERATION && work->status == STATUS_OK) {
         resp_shared_announce(call);
@@ -224,18 +228,18 @@ bool resp_shared_flush(struct resp_call *call)
     if (work->last_op != SHARED_NONE)
         return false;
     work->subject = shared->generation + (prng_next(&call->conn->edge->prng) | 1);
-    bytes_store_u64(shared->value, work->subject);
-    shared_name_generation(shared);
-    return shared_put(call, SHARED_PUT_GENERATION, slice_of(shared->value, sizeof shared->value),
+    bytes_store_u64(value, work->subject);
+    shared_name_generation(call);
+    return shared_put(call, SHARED_PUT_GENERATION, blob_keep(slice_of(value, sizeof value)),
                       TTL_MAX_MS); /* overrides a default TTL */
 }
 
 /* --- storing and fetching scripts */
 
-static void shared_name_script(struct resp_shared *shared, const char *sha)
+static void shared_name_script(struct resp_call *call, const char *sha)
 {
-    (void)snprintf(shared->key, sizeof shared->key, "script/%016llx/%s",
-                   (unsigned long long)shared->generation, sha);
+    (void)snprintf(call->resp->op_room.key, SHARED_KEY_SIZE, "script/%016llx/%s",
+                   (unsigned long long)shared_of(call->conn->edge)->generation, sha);
 }
 
 /* Returns whether a text is to be stored now. `known` is its entry in the cache, or NULL. */
@@ -271,12 +275,10 @@ static uint64_t shared_script_id(const struct shared_script *script)
 
 static bool shared_store_script(struct resp_call *call, struct shared_script *script)
 {
-    struct resp_shared *shared = shared_of(call->conn->edge);
-
     script->store_at = call->conn->now + RETRY_US;
     call->slot->resp.shared.subject = shared_script_id(script);
-    shared_name_script(shared, script->sha);
-    return shared_put(call, SHARED_PUT_SCRIPT, blob_slice(script->text), SCRIPT_TTL_MS);
+    shared_name_script(call, script->sha);
+    return shared_put(call, SHARED_PUT_SCRIPT, blob_take(script->text), SCRIPT_TTL_MS);
 }
 
 static void shared_script_stored(struct resp_call *call)
@@ -340,7 +342,7 @@ bool resp_shared_prepare(struct resp_call *call, uint32_t index, struct slice wo
         return shared_store_script(call, known ? known : resp_shared_learn(edge, word));
     if (known || !is_sha)
         return false;
-    shared_name_script(shared_of(edge), sha);
+    shared_name_script(call, sha);
     return shared_get(call, SHARED_GET_SCRIPT);
 }
 
@@ -350,7 +352,7 @@ void resp_shared_name_functions(struct resp_call *call)
 {
     struct slice app = label_slice(&call->resp->app);
 
-    (void)snprintf(shared_of(call->conn->edge)->key, SHARED_KEY_SIZE, "@%.*s", (int)app.size,
+    (void)snprintf(call->resp->op_room.key, SHARED_KEY_SIZE, "@%.*s", (int)app.size,
                    (const char *)app.data);
     (void)shared_get(call, SHARED_NONE);
     call->op->ns = slice_text(FUNCTIONS_NAMESPACE);
@@ -437,7 +439,7 @@ uint64_t resp_shared_cursor(struct resp_call *call, struct slice key)
 static void shared_name_cursor(struct resp_call *call, uint64_t number)
 {
     call->slot->resp.shared.subject = number;
-    (void)snprintf(shared_of(call->conn->edge)->key, SHARED_KEY_SIZE, "cursor/%llu",
+    (void)snprintf(call->resp->op_room.key, SHARED_KEY_SIZE, "cursor/%llu",
                    (unsigned long long)number);
 }
 
@@ -450,7 +452,8 @@ bool resp_shared_store_cursor(struct resp_call *call, uint64_t number)
         (work->last_op == SHARED_PUT_CURSOR && work->subject == number))
         return false;
     shared_name_cursor(call, number);
-    return shared_put(call, SHARED_PUT_CURSOR, buffer_slice(&cursor->key), CURSOR_TTL_MS);
+    return shared_put(call, SHARED_PUT_CURSOR, blob_keep(buffer_slice(&cursor->key)),
+                      CURSOR_TTL_MS);
 }
 
 enum status resp_shared_cursor_key(const struct resp_call *call, uint64_t number, struct slice *key)

@@ -48,8 +48,13 @@ struct resp_shared {
     unsigned cursor_next;
     struct shared_functions functions[RESP_FUNCTION_CACHES];
     unsigned function_next;
-    char key[SHARED_KEY_SIZE]; /* of the op that was built last */
-    uint8_t value[8];          /* the same for a generation */
+};
+
+/* What a client's latest op points to. Each client has its own, because the driver may collect the
+ * ops of several clients before it reads one. */
+struct shared_op_room {
+    char key[SHARED_KEY_SIZE];
+    struct blob *value;
 };
 
 /* The op that a command has in flight in RESP_NAMESPACE. */

@@ -42,10 +42,15 @@ static bool auth_verify(struct s3_request *request, struct s3_key *key)
     memcpy(request->signature.signing, key->signing, S3_SHA256_SIZE);
     request->access = *key;
     if (!auth_is_signed(request))
-        return s3_fail(request, S3_SignatureDoesNotMatch,
-                       "the signature is wrong; check the secret access key");
-    if (!s3_key_covers(key, request->bucket) || !s3_key_covers(key, request->source_bucket))
-        return s3_fail(request, S3_AccessDenied, "this access key is limited to another bucket");
+        return s3_fail(
+            request, S3_SignatureDoesNotMatch,
+            request->signature.is_v2 && request->operation->selector[0]
+                ? "the signature is wrong; check the secret access key, or use Signature Version 4"
+                : "the signature is wrong; check the secret access key");
+    if (!s3_key_covers(key, request->bucket) || !s3_key_covers(key, request->source_bucket)) {
+        request->signature.is_absent = true; /* the key may still do what anyone may */
+        return s3_public_check(request, request->then);
+    }
     if (key->is_read_only && request->operation->flags & S3_WRITES)
         return s3_fail(request, S3_AccessDenied, "this access key is read-only");
     return request->then(request);

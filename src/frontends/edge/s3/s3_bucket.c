@@ -64,13 +64,57 @@ static bool bucket_is_name(struct slice name)
     return name.size >= 3 && name.size <= 63 && !(is_address && dots == 3);
 }
 
+/* request->document has the bucket's tags by now, or is empty. */
+static bool bucket_tag(struct s3_request *request)
+{
+    return request->document.size > 0 && s3_setting_store(request, FILE_TAGGING_KEY);
+}
+
+/* A lock is final, so a name that is in use must not get one by mistake. */
+static bool bucket_probed(struct flow *flow, const struct result *result)
+{
+    struct s3_request *request = (struct s3_request *)flow;
+
+    if (result->status != STATUS_OK)
+        return s3_op_failed(request, result);
+    return result->list.item_count == 0
+               ? s3_lock_enable(request, bucket_tag)
+               : s3_fail(request, S3_BucketAlreadyOwnedByYou,
+                         "the bucket is in use; PutObjectLockConfiguration can lock it");
+}
+
 static bool bucket_created(struct s3_request *request)
 {
     if (!s3_succeeded(request, &request->single))
         return false;
     s3_put_header(request, "Location: /", request->bucket);
-    return s3_is(s3_get(&request->headers, "x-amz-bucket-object-lock-enabled"), "true") &&
-           s3_lock_enable(request, s3_done);
+    if (!s3_is(s3_get(&request->headers, "x-amz-bucket-object-lock-enabled"), "true"))
+        return bucket_tag(request);
+    s3_run_op(request, bucket_probed, OP_LIST, request->bucket, SLICE_NONE);
+    request->transfer.flow.op.list =
+        (struct op_list){.after = slice_text(FILE_RESERVED "\xff"), .limit = 1};
+    return true;
+}
+
+/* Replaces the request's document with the one that PutBucketTagging would send. */
+static bool bucket_read_tags(struct s3_request *request)
+{
+    const json_t *tags = json_object_get(s3_xml_element(request->xml, "Tags"), "Tag");
+    struct buffer *out = &request->document;
+
+    out->size = 0;
+    if (!tags)
+        return true;
+    s3_put(out, "<Tagging><TagSet>");
+    for (size_t i = 0; i < json_array_size(tags); i++) {
+        s3_put(out, "<Tag>");
+        s3_xml_put(out, "Key", s3_xml_child(json_array_get(tags, i), "Key"));
+        s3_xml_put(out, "Value", s3_xml_child(json_array_get(tags, i), "Value"));
+        s3_put(out, "</Tag>");
+    }
+    s3_put(out, "</TagSet></Tagging>");
+    json_decref(request->xml);
+    return s3_tagging_accept(request);
 }
 
 /* Creating a bucket that exists succeeds, as in the region us-east-1. Any region is accepted. */
@@ -82,8 +126,9 @@ bool s3_create_bucket(struct s3_request *request)
                        "dots and hyphens");
     if (request->document.size > 0 && !s3_xml_read(request, "CreateBucketConfiguration"))
         return false;
-    if (json_object_size(request->xml) > 1u + !!json_object_get(request->xml, "LocationConstraint"))
-        return s3_fail(request, S3_NotImplemented, "a bucket can only have a LocationConstraint");
+    if (!s3_xml_has_only(request, request->xml, "LocationConstraint Tags") ||
+        !bucket_read_tags(request))
+        return false;
     if (s3_is(s3_get(&request->headers, "x-amz-acl"), "public-read"))
         return s3_fail(request, S3_NotImplemented, "a new bucket is private until it has a policy");
     s3_prepare(request, &request->single);
@@ -157,11 +202,13 @@ bool s3_delete_bucket(struct s3_request *request)
                        "an access key that is limited to buckets cannot delete them");
     if (edge_bucket_serves_clients(request->edge, request->bucket))
         return s3_fail(request, S3_AccessDenied,
-                       "this namespace belongs to Redis or Consul clients; only `gossamer "
+                       "this namespace belongs to Redis, etcd or Consul clients; only `gossamer "
                        "namespaces del` deletes it");
     if (!s3_is_versioned(request) && request->versioning.has_history)
         return s3_fail(request, S3_BucketNotEmpty,
                        "the bucket keeps history; the setting history=off discards it");
+    if (request->versioning.is_protected)
+        return s3_succeeded(request, &(struct file_flow){.outcome = FILE_PROTECTED});
     return bucket_list_versions(request, bucket_clear);
 }
 

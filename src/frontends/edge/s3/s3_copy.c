@@ -177,7 +177,8 @@ static bool copy_in_place(struct s3_request *request)
     struct file_write *write = &request->write;
 
     if (!copy_replaces(request, "x-amz-metadata-directive") &&
-        !copy_replaces(request, "x-amz-tagging-directive"))
+        !copy_replaces(request, "x-amz-tagging-directive") &&
+        !s3_find(&request->headers, "x-amz-server-side-encryption"))
         return s3_fail(request, S3_InvalidRequest,
                        "a copy of an object to itself must replace its metadata or its tags");
     if (s3_is_versioned(request))

@@ -108,6 +108,8 @@ bool s3_cors_check(struct s3_request *request, s3_stage *then)
     if (request->method == EDGE_OPTIONS && (!has_origin || cors_method(request).size == 0))
         return s3_fail(request, S3_BadRequest,
                        "a preflight request needs Origin and Access-Control-Request-Method");
+    if (!has_origin && request->signature.is_absent) /* a cache may keep a public object */
+        s3_put(&request->extra, "Vary: Origin\r\n");
     if (!has_origin || request->bucket.size == 0)
         return then(request);
     request->then = then;

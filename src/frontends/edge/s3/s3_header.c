@@ -105,6 +105,16 @@ static bool header_accept(const struct s3_operation *operation, struct slice nam
     return !(operation->flags & S3_WRITES) && !edge_words_have(READ_CONDITIONS, name);
 }
 
+bool s3_encryption_accept(struct s3_request *request, struct slice algorithm)
+{
+    if (!text_is_word(algorithm, "aes256"))
+        return s3_refuse(request, "encryption", algorithm);
+    return s3_is_encrypted(request) ||
+           s3_fail(request, S3_NotImplemented,
+                   "Gossamer does not encrypt its store; if the disks of all peers are encrypted, "
+                   "the operator can set s3.disks_encrypted");
+}
+
 bool s3_headers_accept(struct s3_request *request)
 {
     const struct slice amz = slice_text("x-amz-");

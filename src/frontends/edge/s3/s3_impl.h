@@ -228,6 +228,12 @@ bool s3_header_add(struct s3_request *request, struct buffer *text, struct slice
 /* s3_headers_accept removes empty x-amz-* headers and normalizes the case of enumerated values, so
  * it must run after the signature has been computed. False: a header is not supported. */
 bool s3_headers_accept(struct s3_request *request);
+static inline bool s3_is_encrypted(const struct s3_request *request)
+{
+    return slice_equal(edge_setting_text(request->edge, "s3.disks_encrypted"), slice_text("true"));
+}
+/* s3_encryption_accept returns whether a client may request this algorithm, or sets the error. */
+bool s3_encryption_accept(struct s3_request *request, struct slice algorithm);
 
 /* --- s3_request.c */
 /* s3_request_new returns a request with space for `head_size` bytes of headers, or NULL. */
@@ -239,10 +245,11 @@ bool s3_run(struct s3_request *request, struct flow *flow, s3_stage *then);
 /* s3_run_op prepares one op at a quorum. `step` gets its result, with the request as the flow. */
 bool s3_run_op(struct s3_request *request, flow_step *step, enum op_kind kind, struct slice ns,
                struct slice key);
-/* s3_has_bucket returns whether this peer knows the bucket, and otherwise sets the error. */
+/* Both return whether this peer knows the request's buckets. s3_has_bucket also sets the error. */
+bool s3_knows_buckets(const struct s3_request *request);
 bool s3_has_bucket(struct s3_request *request);
-/* s3_check_bucket continues with `then` if the bucket exists, and reads its versioning first. */
-bool s3_check_bucket(struct s3_request *request, s3_stage *then);
+/* s3_setting_read reads a key of the bucket into request->setting, and continues with `then`. */
+bool s3_setting_read(struct s3_request *request, const char *key, s3_stage *then);
 /* s3_prepare sets the parameters of a flow for the request's object. */
 void s3_prepare(const struct s3_request *request, struct file_flow *flow);
 /* s3_fail finishes the request with an error, and returns false. */
@@ -253,6 +260,10 @@ bool s3_succeeded(struct s3_request *request, const struct file_flow *flow);
 bool s3_op_failed(struct s3_request *request, const struct result *result);
 /* s3_write_done is the last stage of most writes. */
 s3_stage s3_write_done;
+
+/* --- s3_admit.c */
+/* s3_check_bucket continues with `then` if the bucket exists, and reads its versioning first. */
+bool s3_check_bucket(struct s3_request *request, s3_stage *then);
 
 /* --- s3_reply.c */
 void s3_reply(struct edge_answer *answer, const struct result *result);
@@ -432,8 +443,6 @@ void s3_attributes_render(const struct s3_request *request, struct edge_out *out
 bool s3_tags_from_xml(struct s3_request *request, const json_t *tagging, unsigned most);
 
 /* --- s3_version.c */
-/* s3_versioning_read sets request->versioning if it matters, and continues with `after_check`. */
-s3_stage s3_versioning_read;
 static inline bool s3_is_versioned(const struct s3_request *request)
 {
     return request->versioning.base.versioned_ms != 0;
@@ -454,21 +463,19 @@ void s3_version_header(struct s3_request *request, const char *name,
 bool s3_version_was_read(struct s3_request *request);
 /* s3_version_assign chooses the version of request->write. */
 void s3_version_assign(struct s3_request *request);
+bool s3_bypasses_governance(const struct s3_request *request);
 /* s3_version_remove runs a file_remove of request->version. */
 bool s3_version_remove(struct s3_request *request, bool only_tidies, s3_stage *then);
 
 /* --- s3_lock.c */
 /* s3_lock_admit sets request->lock.wanted for a write, and continues with s3_acl_admit. */
 s3_stage s3_lock_admit;
-/* s3_lock_confirm ends a write to a locked bucket, and fails it if the bucket is being deleted. */
-s3_stage s3_lock_confirm;
 /* s3_lock_describe adds the headers about a version's lock, and s3_lock_enable enables versioning
  * and Object Lock. Both continue with `then`. */
 bool s3_lock_describe(struct s3_request *request, s3_stage *then);
 bool s3_lock_enable(struct s3_request *request, s3_stage *then);
 /* s3_default_accept compiles the ObjectLockConfiguration in request->xml, unless it is invalid. */
 s3_stage s3_default_accept;
-bool s3_bypasses_governance(const struct s3_request *request);
 
 /* --- s3_lifecycle.c */
 /* s3_lifecycle_accept compiles the rules in request->document, unless they are invalid. */
@@ -482,17 +489,13 @@ bool s3_cors_check(struct s3_request *request, s3_stage *then);
 s3_stage s3_cors_accept;
 
 /* --- s3_setting.c */
-/* s3_setting_read reads a key of the bucket into request->setting, and continues with `then`. */
-bool s3_setting_read(struct s3_request *request, const char *key, s3_stage *then);
+/* s3_setting_store ends a request by storing its document, which has been accepted, in a key. */
+bool s3_setting_store(struct s3_request *request, const char *key);
+/* s3_tagging_accept returns whether request->document has valid tags for a bucket. */
+s3_stage s3_tagging_accept;
 /* s3_setting_audited returns the action of the audit log, or NULL if the request is for no setting.
  */
 const char *s3_setting_audited(const struct s3_request *request);
-static inline bool s3_is_encrypted(const struct s3_request *request)
-{
-    return s3_is(edge_setting_text(request->edge, "s3.disks_encrypted"), "true");
-}
-/* s3_encryption_accept returns whether a client may request this algorithm, or sets the error. */
-bool s3_encryption_accept(struct s3_request *request, struct slice algorithm);
 
 /* The last stage of a request that has nothing left to do. */
 s3_stage s3_done;

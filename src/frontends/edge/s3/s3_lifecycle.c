@@ -48,7 +48,11 @@ static bool rule_read_filter(struct s3_request *request, const json_t *xml, stru
     if ((all && json_object_size(filter) > 2) || (filter && s3_xml_child(xml, "Prefix").size > 0))
         return s3_fail(request, S3_MalformedXML,
                        "a rule must have all its conditions in one place");
+    if (s3_trim(s3_xml_text(filter)).size + s3_trim(s3_xml_text(all)).size > 0)
+        return s3_fail(request, S3_MalformedXML, "a Filter must contain only elements");
     filter = all ? all : filter;
+    if (!s3_xml_has_only(request, s3_xml_element(filter ? filter : xml, "Prefix"), ""))
+        return false;
     rule->prefix = s3_xml_child(filter ? filter : xml, "Prefix");
     tags = json_object_get(filter, "Tag");
     out->size = 0;

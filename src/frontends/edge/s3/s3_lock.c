@@ -25,12 +25,6 @@ static bool lock_needs_privilege(struct s3_request *request)
                    "this needs an access key from `gossamer s3 key add NAME --privileged`");
 }
 
-bool s3_bypasses_governance(const struct s3_request *request)
-{
-    return request->access.is_privileged &&
-           text_is_word(s3_get(&request->headers, "x-amz-bypass-governance-retention"), "true");
-}
-
 /* Reads a mode and a date, which must both be given or both be empty. */
 static bool lock_read_retention(struct s3_request *request, struct slice mode, struct slice date,
                                 enum s3_error malformed)
@@ -83,18 +77,6 @@ bool s3_lock_admit(struct s3_request *request)
     return operation->flags & S3_CREATES && mode.size == 0
                ? s3_setting_read(request, FILE_RETENTION_KEY, lock_default_read)
                : s3_acl_admit(request);
-}
-
-static bool lock_bucket_stays(struct s3_request *request)
-{
-    return request->setting.size == 0 &&
-           s3_fail(request, S3_ServiceUnavailable, "the bucket is being deleted");
-}
-
-/* DeleteBucket removes this key before it checks that there are no versions. */
-bool s3_lock_confirm(struct s3_request *request)
-{
-    return s3_setting_read(request, FILE_VERSIONING_KEY, lock_bucket_stays);
 }
 
 /* --- the lock of a version */
@@ -215,10 +197,12 @@ static bool lock_versioning_read(struct s3_request *request)
         return false;
     if (versioning->base.is_locked)
         return request->after_open(request);
-    if (edge_bucket_serves_clients(request->edge, request->bucket))
+    /* No bucket name has an underscore, but an application's other namespaces do. */
+    if (edge_bucket_serves_clients(request->edge, request->bucket) ||
+        memchr(request->bucket.data, '_', request->bucket.size))
         return s3_fail(request, S3_AccessDenied,
-                       "this namespace belongs to Redis or Consul clients");
-    if (versioning->is_protected)
+                       "this namespace belongs to the clients of another API");
+    if (versioning->is_protected || app_s3_token(request->signature.key_id) != 0)
         return lock_needs_privilege(request);
     versioning->wanted = VERSIONING_ENABLED;
     versioning->wants_lock = true;

@@ -1,6 +1,5 @@
 /* s3_public.c: requests without a signature, and ACLs. Only the bucket's policy makes anything
  * public. An ACL is a view of that policy: it can be read, and set to what it already is. */
-#include "http/edge_policy.h"
 #include "s3_impl.h"
 
 #define ALL_USERS "http://acs.amazonaws.com/groups/global/AllUsers"
@@ -16,6 +15,8 @@ static bool public_allows(const struct s3_request *request, enum policy_action a
 
 static bool public_refuse(struct s3_request *request)
 {
+    if (request->access.buckets[0])
+        return s3_fail(request, S3_AccessDenied, "this access key is limited to another bucket");
     return s3_fail(request, S3_AccessDenied,
                    "the request is not signed, and no policy makes this public; `gossamer s3 key "
                    "add NAME` makes an access key");
@@ -87,14 +88,19 @@ bool s3_get_policy_status(struct s3_request *request)
 
 static bool acl_is_public(const struct s3_request *request)
 {
-    return public_allows(request, request->key.size > 0 ? POLICY_GET : POLICY_LIST, request->key);
+    return public_allows(request,
+                         request->key.size == 0 ? POLICY_LIST
+                         : request->version.has_id && request->source_key.size == 0
+                             ? POLICY_GET_VERSION
+                             : POLICY_GET,
+                         request->key);
 }
 
 static bool acl_mismatch(struct s3_request *request)
 {
     return s3_fail(request, S3_NotImplemented,
-                   "an ACL must match the bucket's policy; `gossamer s3 public` or PutBucketPolicy "
-                   "changes what is public");
+                   "an ACL must match the bucket's policy; PutBucketPolicy or `gossamer s3 public "
+                   "add` makes objects public");
 }
 
 static bool acl_canned_checked(struct s3_request *request)

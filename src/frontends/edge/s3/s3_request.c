@@ -164,7 +164,7 @@ bool s3_run_op(struct s3_request *request, flow_step *step, enum op_kind kind, s
                                                      .key = key}});
 }
 
-static bool request_knows_buckets(const struct s3_request *request)
+bool s3_knows_buckets(const struct s3_request *request)
 {
     return edge_is_strong(request->edge, request->bucket) &&
            (request->source_bucket.size == 0 ||
@@ -173,7 +173,7 @@ static bool request_knows_buckets(const struct s3_request *request)
 
 bool s3_has_bucket(struct s3_request *request)
 {
-    return request_knows_buckets(request) ||
+    return s3_knows_buckets(request) ||
            s3_fail(request, S3_NoSuchBucket, "there is no such bucket");
 }
 
@@ -181,6 +181,37 @@ bool s3_done(struct s3_request *request)
 {
     (void)request;
     return false;
+}
+
+static bool setting_found(struct flow *flow, const struct result *result)
+{
+    struct s3_request *request = (struct s3_request *)flow;
+
+    request->setting.size = 0;
+    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
+        return s3_op_failed(request, result);
+    if (result->status == STATUS_OK && result->value_count > 0 && !result->values[0].is_tombstone)
+        s3_add(&request->setting, result->values[0].body);
+    return request->after_setting(request);
+}
+
+bool s3_setting_read(struct s3_request *request, const char *key, s3_stage *then)
+{
+    request->after_setting = then;
+    return s3_run_op(request, setting_found, OP_GET, request->bucket, slice_text(key));
+}
+
+/* DeleteBucket removes FILE_VERSIONING_KEY before it removes the default retention and checks that
+ * there are no versions. If it fails, it writes that key again last. */
+static bool request_bucket_stays(struct flow *flow, const struct result *result)
+{
+    struct s3_request *request = (struct s3_request *)flow;
+
+    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
+        return s3_op_failed(request, result);
+    return (result->status != STATUS_OK || result->value_count == 0 ||
+            result->values[0].revision != request->versioning.revision) &&
+           s3_fail(request, S3_ServiceUnavailable, "the bucket is being changed or deleted");
 }
 
 /* The bucket may have been deleted during the write. */
@@ -194,28 +225,8 @@ bool s3_write_done(struct s3_request *request)
     if (!file_version_is_null(version))
         s3_version_header(request, S3_VERSION_ID, version, false);
     if (s3_is_locked(request) && request->write.version.has_id)
-        return s3_lock_confirm(request);
+        return s3_run_op(request, request_bucket_stays, OP_GET, request->bucket,
+                         slice_text(FILE_VERSIONING_KEY));
     /* The object is written, so a failure to free the null version is not reported. */
     return version->has_removed && s3_version_remove(request, true, s3_done);
-}
-
-/* --- the bucket */
-
-static bool request_bucket_probed(struct flow *flow, const struct result *result)
-{
-    struct s3_request *request = (struct s3_request *)flow;
-
-    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
-        return s3_op_failed(request, result);
-    return s3_has_bucket(request) && s3_versioning_read(request);
-}
-
-/* This peer may not know of a new bucket yet. A quorum read makes it catch up. */
-bool s3_check_bucket(struct s3_request *request, s3_stage *then)
-{
-    request->after_check = then;
-    if (request_knows_buckets(request))
-        return s3_versioning_read(request);
-    return s3_run_op(request, request_bucket_probed, OP_GET, request->bucket,
-                     slice_text(FILE_CORS_KEY));
 }

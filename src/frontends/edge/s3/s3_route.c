@@ -299,7 +299,8 @@ static bool route_is_health_check(struct s3_request *request, struct slice path)
         return false;
     if (edge_words_have("/livez /minio/health/live", path))
         request->operation = &live;
-    if (edge_words_have("/readyz /minio/health/ready /minio/health/cluster", path))
+    if (edge_words_have(
+            "/readyz /minio/health/ready /minio/health/cluster /minio/health/cluster/read", path))
         request->operation = &ready;
     return request->operation != NULL;
 }
@@ -338,9 +339,9 @@ static bool route_read(struct s3_request *request, const struct edge_call *call)
 
 static bool route_start(struct s3_request *request)
 {
-    if (request->operation->flags & S3_STREAMS)
+    if (request->operation->target == TARGET_SERVICE || request->operation->flags & S3_NEW_BUCKET)
         return request->operation->start(request);
-    return s3_body_collect(request, request->operation->start);
+    return s3_check_bucket(request, request->operation->start);
 }
 
 /* Audits the changes to a bucket itself. POST changes its objects. */
@@ -363,9 +364,9 @@ static void route_audit(const struct s3_request *request)
 static bool route_authenticated(struct s3_request *request)
 {
     route_audit(request);
-    if (request->operation->target == TARGET_SERVICE || request->operation->flags & S3_NEW_BUCKET)
-        return route_start(request);
-    return s3_check_bucket(request, route_start);
+    /* The client can delay a document, so the state of the bucket is read only afterwards. */
+    return request->operation->flags & S3_STREAMS ? route_start(request)
+                                                  : s3_body_collect(request, route_start);
 }
 
 static bool route_authenticate(struct s3_request *request)

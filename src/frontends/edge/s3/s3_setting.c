@@ -7,7 +7,7 @@
 #define DOCUMENT_SIZE_MAX (512u << 10)
 #define BUCKET_TAGS_MAX 50u
 
-static s3_stage setting_check_tags, setting_check_encryption;
+static s3_stage setting_check_encryption;
 
 static const struct setting {
     const char *selector, *key, *audited;
@@ -16,7 +16,7 @@ static const struct setting {
     s3_stage *check;
 } SETTINGS[] = {
     {"cors", FILE_CORS_KEY, "bucket.cors", S3_NoSuchCORSConfiguration, s3_cors_accept},
-    {"tagging", FILE_TAGGING_KEY, "bucket.tagging", S3_NoSuchTagSet, setting_check_tags},
+    {"tagging", FILE_TAGGING_KEY, "bucket.tagging", S3_NoSuchTagSet, s3_tagging_accept},
     {"encryption", FILE_ENCRYPTION_KEY, "bucket.encryption",
      S3_ServerSideEncryptionConfigurationNotFoundError, setting_check_encryption},
     {"policy", FILE_POLICY_KEY, "bucket.policy", S3_NoSuchBucketPolicy, s3_policy_accept},
@@ -42,24 +42,6 @@ const char *s3_setting_audited(const struct s3_request *request)
 }
 
 /* --- reading */
-
-static bool setting_found(struct flow *flow, const struct result *result)
-{
-    struct s3_request *request = (struct s3_request *)flow;
-
-    request->setting.size = 0;
-    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
-        return s3_op_failed(request, result);
-    if (result->status == STATUS_OK && result->value_count > 0 && !result->values[0].is_tombstone)
-        s3_add(&request->setting, result->values[0].body);
-    return request->after_setting(request);
-}
-
-bool s3_setting_read(struct s3_request *request, const char *key, s3_stage *then)
-{
-    request->after_setting = then;
-    return s3_run_op(request, setting_found, OP_GET, request->bucket, slice_text(key));
-}
 
 static bool setting_shown(struct s3_request *request)
 {
@@ -87,6 +69,19 @@ static bool setting_written(struct flow *flow, const struct result *result)
            s3_op_failed((struct s3_request *)flow, result);
 }
 
+bool s3_setting_store(struct s3_request *request, const char *key)
+{
+    request->setting.size = 0;
+    s3_add(&request->setting, s3_trim(s3_slice(&request->document)));
+    s3_add(&request->setting, slice_of("", request->attributes.size > 0));
+    s3_add(&request->setting, s3_slice(&request->attributes));
+    s3_run_op(request, setting_written, OP_PUT, request->bucket, slice_text(key));
+    request->transfer.flow.op.kv.body = s3_slice(&request->setting);
+    request->transfer.flow.op.kv.needs_strong = true; /* the bucket may have been deleted */
+    file_put_permanently(&request->transfer.flow.op);
+    return true;
+}
+
 bool s3_put_setting(struct s3_request *request)
 {
     const struct setting *setting = setting_of(request);
@@ -95,17 +90,7 @@ bool s3_put_setting(struct s3_request *request)
     if (document.size > DOCUMENT_SIZE_MAX ||
         (document.size > 0 && memchr(document.data, 0, document.size)))
         return s3_fail(request, S3_MalformedXML, "the body must be at most 512 KiB of UTF-8");
-    if (!setting->check(request))
-        return false;
-    request->setting.size = 0;
-    s3_add(&request->setting, document);
-    s3_add(&request->setting, slice_of("", request->attributes.size > 0));
-    s3_add(&request->setting, s3_slice(&request->attributes));
-    s3_run_op(request, setting_written, OP_PUT, request->bucket, slice_text(setting->key));
-    request->transfer.flow.op.kv.body = s3_slice(&request->setting);
-    request->transfer.flow.op.kv.needs_strong = true; /* the bucket may have been deleted */
-    file_put_permanently(&request->transfer.flow.op);
-    return true;
+    return setting->check(request) && s3_setting_store(request, setting->key);
 }
 
 bool s3_delete_setting(struct s3_request *request)
@@ -116,23 +101,13 @@ bool s3_delete_setting(struct s3_request *request)
 
 /* --- settings that have no effect */
 
-static bool setting_check_tags(struct s3_request *request)
+bool s3_tagging_accept(struct s3_request *request)
 {
     bool is_valid =
         s3_xml_read(request, "Tagging") && s3_tags_from_xml(request, request->xml, BUCKET_TAGS_MAX);
 
     request->attributes.size = 0;
     return is_valid;
-}
-
-bool s3_encryption_accept(struct s3_request *request, struct slice algorithm)
-{
-    if (!text_is_word(algorithm, "aes256"))
-        return s3_refuse(request, "encryption", algorithm);
-    return s3_is_encrypted(request) ||
-           s3_fail(request, S3_NotImplemented,
-                   "Gossamer does not encrypt its store; if the disks of all peers are encrypted, "
-                   "the operator can set s3.disks_encrypted");
 }
 
 static bool setting_check_encryption(struct s3_request *request)

@@ -53,7 +53,7 @@ bool s3_date(struct slice text, uint64_t now_ms, uint64_t *wall_ms)
     const size_t zone = sizeof date - sizeof "GMT";
 
     if (text.size > zone &&
-        edge_words_have("+0000 -0000", slice_of(text.data + zone, text.size - zone))) {
+        edge_words_have("+0000 -0000 UTC", slice_of(text.data + zone, text.size - zone))) {
         memcpy(date, text.data, zone);
         text = slice_of(date, sizeof date - 1);
     }

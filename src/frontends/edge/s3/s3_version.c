@@ -12,31 +12,6 @@ bool s3_versioning_run(struct s3_request *request, struct slice bucket, s3_stage
     return s3_run(request, &request->versioning.base.flow, then);
 }
 
-static bool versioning_known(struct s3_request *request)
-{
-    if (request->versioning.base.error.status == STATUS_MISSING)
-        return s3_fail(request, S3_NoSuchBucket, "there is no such bucket");
-    return s3_succeeded(request, &request->versioning.base) && s3_lock_admit(request);
-}
-
-static bool versioning_source_known(struct s3_request *request)
-{
-    request->source_versioned_ms = request->versioning.base.versioned_ms;
-    if (request->versioning.base.outcome != FILE_OK ||
-        slice_equal(request->source_bucket, request->bucket))
-        return versioning_known(request);
-    return s3_versioning_run(request, request->bucket, versioning_known);
-}
-
-bool s3_versioning_read(struct s3_request *request)
-{
-    if (!(request->operation->flags & (S3_VERSIONS | S3_WRITES)))
-        return s3_lock_admit(request);
-    if (request->source_bucket.size > 0)
-        return s3_versioning_run(request, request->source_bucket, versioning_source_known);
-    return s3_versioning_run(request, request->bucket, versioning_known);
-}
-
 static bool versioning_shown(struct s3_request *request)
 {
     enum file_versioning_state state = request->versioning.state;
@@ -145,6 +120,12 @@ void s3_version_assign(struct s3_request *request)
         request->write.part > 0
             ? (struct file_version){0}
             : file_version_make(&request->versioning, request->edge->wall_ms, &request->edge->prng);
+}
+
+bool s3_bypasses_governance(const struct s3_request *request)
+{
+    return request->access.is_privileged &&
+           text_is_word(s3_get(&request->headers, "x-amz-bypass-governance-retention"), "true");
 }
 
 bool s3_version_remove(struct s3_request *request, bool only_tidies, s3_stage *then)

@@ -105,6 +105,25 @@ TEST(test_a_script_runs_at_another_peer)
     }
 }
 
+TEST(test_the_op_of_a_client_stays_valid_while_another_client_builds_one)
+{
+    struct pair *pair = pair_open();
+    struct client *a = &pair->a, other = *a;
+    const char *const words[] = {"SCAN 1\r\n", "SCAN 2\r\n"};
+
+    other.conn = edge_conn_new(a->conn->edge, LISTENER_RESP, true, 0);
+    for (unsigned i = 0; i < 2; i++) {
+        struct client *client = i == 0 ? a : &other;
+
+        assert_int_equal(edge_conn_receive(client->conn, 0, slice_text(words[i])), STATUS_OK);
+        assert_true(edge_conn_next(client->conn, &client->op, &client->slot));
+    }
+    assert_slice(a->op.key, "cursor/1");
+    assert_slice(other.op.key, "cursor/2");
+    edge_conn_delete(other.conn);
+    pair_close(pair);
+}
+
 TEST(test_a_flush_reaches_the_other_peer)
 {
     struct pair *pair = pair_open();

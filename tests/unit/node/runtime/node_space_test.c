@@ -184,6 +184,47 @@ TEST(test_Q8_a_failed_move_does_not_take_effect_later)
     }
 }
 
+/* The peer that deletes a locked bucket is cut off at each step in turn. */
+TEST(test_a_failed_deletion_leaves_the_history_and_the_object_lock)
+{
+    struct op lock = {
+        .kind = OP_SPACE_PUT,
+        .ns = slice_text("vault"),
+        .space = {.settings = strong, .has_history = true, .history_ms = HISTORY_FOREVER_MS}};
+    const struct op delete = {.kind = OP_SPACE_DELETE,
+                              .ns = lock.ns,
+                              .honors_object_lock = true,
+                              .space.has_history = true};
+    unsigned deleted = 0;
+
+    for (unsigned run = 0; run < 24; run++) {
+        struct net *net = net_formed(3, 3);
+        bool stays;
+
+        lock.space.locks_objects = false;
+        assert_int_equal(net_do(net, 1, &lock)->status, STATUS_OK);
+        lock.space.locks_objects = true;
+        assert_int_equal(net_do(net, 1, &lock)->status, STATUS_OK);
+        net->bytes_per_ms = 1u << 20;
+        (void)net_ask(net, 0, &delete);
+        net_run(net, run);
+        net->cut[0][1] = net->cut[1][0] = net->cut[0][2] = net->cut[2][0] = true;
+        net_run(net, 20000);
+        stays = space_do(net, 1, OP_SPACE_GET, "vault") == STATUS_OK;
+        deleted += !stays;
+        if (!stays) /* the name is free, although its history may not have been discarded */
+            assert_int_equal(space_set(net, 1, "vault", strong)->status, STATUS_OK);
+        memset(net->cut, 0, sizeof(net->cut));
+        net_run(net, 20000);
+        for (unsigned i = 0; i < 3; i++) {
+            assert_int_equal(node_history_is_locked(net->peers[i].node, lock.ns), stays);
+            assert_int_equal(node_history_is_set(net->peers[i].node, lock.ns), stays);
+        }
+        net_delete(net);
+    }
+    assert_in_range(deleted, 1, 23);
+}
+
 static struct op space_patch(const char *ns, struct space_settings settings)
 {
     return (struct op){.kind = OP_SPACE_PUT,
