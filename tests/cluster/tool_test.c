@@ -429,6 +429,45 @@ TEST_WITH(test_redis_copy, find_servers, NULL)
     }
 }
 
+TEST_WITH(test_redis_copy_keeps_the_ttls_of_hash_fields, find_servers, NULL)
+{
+    char line[200];
+
+    expect("for n in expiring kept; do "
+           "gossamer namespaces set $n conflict=strong placement=together || exit; done",
+           0, "");
+    write_all(old, COMMANDS("SELECT expiring",
+                            "EVAL for~i=1,900~do~redis.call('hset',KEYS[1],i,i)end 1 h",
+                            "HEXPIRE h 600 FIELDS 2 1 900"));
+    snprintf(line, sizeof line,
+             "gossamer namespaces set apart conflict=strong placement=spread && "
+             "gossamer redis copy redis://127.0.0.1:%u/expiring redis://127.0.0.1:%u/apart",
+             copy_ports[0], copy_ports[1]);
+    expect(line, 8, "hash fields can expire only");
+    write_all(new, COMMANDS("SELECT apart"));
+    assert_string_equal(redis_ask(new, "EXISTS h"), ":0\r\n");
+    write_all(new, COMMANDS("SELECT kept"));
+    snprintf(line, sizeof line,
+             "gossamer redis copy redis://127.0.0.1:%u/expiring redis://127.0.0.1:%u/kept",
+             copy_ports[0], copy_ports[1]);
+    for (unsigned i = 0; i < 2; i++) { /* the second copy is renamed */
+        expect(line, 0, "copied 1 keys");
+        assert_string_equal(redis_ask(new, "HLEN h"), ":900\r\n");
+        assert_string_equal(redis_ask(new, "HPERSIST h FIELDS 3 1 2 900"),
+                            "*3\r\n:1\r\n:-1\r\n:1\r\n");
+    }
+    write_all(old, COMMANDS("DEL h", "SELECT 0"));
+    write_all(new, COMMANDS("DEL h", "SELECT 0"));
+}
+
+TEST_WITH(test_redis_copy_warns_about_functions, find_servers, NULL)
+{
+    write_all(old,
+              COMMANDS("FUNCTION LOAD #!lua~name=a\nredis.register_function('f',function()end)"));
+    expect_copy("", 0, "function libraries are not copied");
+    write_all(old, COMMANDS("FUNCTION FLUSH"));
+}
+
 TEST_WITH(test_redis_copy_onto_itself, find_servers, NULL)
 {
     write_all(old, COMMANDS("EVAL for~i=1,1000~do~redis.call('rpush',KEYS[1],i)end 1 long"));

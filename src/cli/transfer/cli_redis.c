@@ -160,6 +160,19 @@ static json_t *server_others(struct copy_server *server)
     return others;
 }
 
+/* Warns about function libraries. They belong to the whole server, and are not copied. */
+static void server_warn_of_functions(struct copy_server *server)
+{
+    redisReply *list = cli_redis_ask(&server->link, (char[COPY_WHY_SIZE]){""}, "FUNCTION LIST");
+
+    if (list && list->elements > 0)
+        fprintf(stderr,
+                "warning: function libraries are not copied, and the source has %zu; read them "
+                "with FUNCTION LIST WITHCODE and load them with FUNCTION LOAD\n",
+                list->elements);
+    freeReplyObject(list);
+}
+
 /* --- the copy */
 
 /* `why` says what has ended the walk over keys early. */
@@ -199,6 +212,7 @@ static int copy_tell(const struct cli *cli, const struct copy *copy, struct copy
     json_auto_t *others = server_others(from);
     size_t left;
 
+    server_warn_of_functions(from);
     if (cli->is_json)
         (void)cli_put_json(json_pack("{s:I, s:O, s:O}", "copied", (json_int_t)copy->copied, "left",
                                      copy->left, "other_databases", others));

@@ -25,6 +25,7 @@ struct copy {
     struct copy_link *old, *new;
     bool is_apart, is_same;   /* it has shown that they have other data, or the same */
     bool is_from_peer;        /* the old server is a Gossamer peer */
+    bool lacks_field_ttls;    /* hash fields cannot expire at the old server */
     bool needs_password;      /* the new server has replied NOAUTH */
     long long default_ttl_ms; /* that the new server gives to new keys; not positive: none */
     unsigned long copied;

@@ -3,6 +3,8 @@
  *
  *   LOOK --> PAGES --> END --> RENAME --> OVER          after an error: CLEAR --> OVER
  *
+ * Each page of a hash is followed by a round of FIELDS, which copies the TTLs of its fields.
+ *
  * What the new server has under a name stays until the copy is whole: that grows under a spare
  * name, and is renamed. Where RENAME is refused (peers move up to 8 MiB) the spare one has shown
  * that the key fits, and it is written once more in its place. An error that may pass begins the
@@ -52,6 +54,7 @@ static const struct copy_kind KINDS[] = {
 enum copy_stage {
     STAGE_LOOK,   /* its type, and whether the new server has the name */
     STAGE_PAGES,  /* what it holds */
+    STAGE_FIELDS, /* the TTLs of the fields in the last page of a hash */
     STAGE_END,    /* what a stream has beside, and its end of life */
     STAGE_RENAME, /* the spare name becomes its own */
     STAGE_CLEAR,  /* what was written is deleted */
@@ -70,6 +73,7 @@ struct copy_key {
     double began_s;              /* when its first page was sent */
     char from[COPY_ID_SIZE];     /* where the next page begins; empty: at the first */
     size_t rank;
+    redisReply *page; /* owned; the last page of a hash, or NULL */
     unsigned items, sent, tries;
     char why[COPY_WHY_SIZE];    /* the error of this round */
     char reason[COPY_WHY_SIZE]; /* the one for which it stays behind */
@@ -151,15 +155,20 @@ static void put_word(struct copy_link *server, const void *text, size_t size)
     cli_redis_queue_bytes(server, "\r\n", 2);
 }
 
-/* Begins a command about the key, of which so many more words follow. */
-static void key_say(const struct copy *copy, struct copy_key *key, const char *verb, size_t more)
+/* Queues the start of a command, which needs `more` words after its key. */
+static void put_command(struct copy_link *server, const char *verb, struct slice name, size_t more)
 {
     char head[32];
 
-    cli_redis_queue_bytes(copy->new, head,
-                          (size_t)snprintf(head, sizeof head, "*%zu\r\n", more + 2));
-    put_word(copy->new, verb, strlen(verb));
-    put_word(copy->new, key->to.data, key->to.size);
+    cli_redis_queue_bytes(server, head, (size_t)snprintf(head, sizeof head, "*%zu\r\n", more + 2));
+    put_word(server, verb, strlen(verb));
+    put_word(server, name.data, name.size);
+}
+
+/* The same for a command to the new server, whose reply is read at the end of the round. */
+static void key_say(const struct copy *copy, struct copy_key *key, const char *verb, size_t more)
+{
+    put_command(copy->new, verb, key->to, more);
     key->sent++;
 }
 
@@ -282,6 +291,49 @@ static bool key_write_page(const struct copy *copy, struct copy_key *key, const 
     return false;
 }
 
+/* --- hash fields that expire */
+
+static void key_ask_fields(const struct copy *copy, const struct copy_key *key)
+{
+    const redisReply *items = key->page->element[1];
+    char count[32];
+
+    put_command(copy->old, "HPTTL", key->name, 2 + items->elements / 2);
+    put_word(copy->old, "FIELDS", 6);
+    put_word(copy->old, count, (size_t)snprintf(count, sizeof count, "%zu", items->elements / 2));
+    for (size_t i = 0; i + 1 < items->elements; i += 2)
+        put_word(copy->old, items->element[i]->str, items->element[i]->len);
+}
+
+/* Sends the TTLs of the last page, and deletes the fields that have expired since it was read. */
+static void key_take_fields(struct copy *copy, struct copy_key *key)
+{
+    redisReply *ttls = cli_redis_hear(copy->old, key->why);
+    const redisReply *items = key->page->element[1];
+
+    if (strstr(key->why, "unknown command") || strstr(key->why, "conflict=strong")) {
+        copy->lacks_field_ttls = true; /* Redis before 7.4, or an eventual namespace */
+        key->why[0] = 0;
+    }
+    for (size_t i = 0; ttls && i < ttls->elements && 2 * i < items->elements; i++) {
+        const redisReply *field = items->element[2 * i];
+        long long ttl = ttls->element[i]->integer;
+
+        if (ttl == TTL_GONE)
+            cli_redis_queue(copy->new, "HDEL %b %b", key->to.data, key->to.size, field->str,
+                            field->len);
+        else if (ttl >= 0)
+            cli_redis_queue(copy->new, "HPEXPIRE %b %lld FIELDS 1 %b", key->to.data, key->to.size,
+                            ttl, field->str, field->len);
+        else
+            continue;
+        key->sent++;
+        key->is_limited = true; /* each field has a reply, and a peer buffers only 1 MiB of them */
+    }
+    key->next = strcmp(key->from, "0") != 0 ? STAGE_PAGES : STAGE_END;
+    freeReplyObject(ttls);
+}
+
 /* --- a round */
 
 static void key_ask(const struct copy *copy, const struct copy_key *key)
@@ -290,6 +342,8 @@ static void key_ask(const struct copy *copy, const struct copy_key *key)
 
     if (key->stage == STAGE_LOOK)
         cli_redis_queue(copy->old, "TYPE %b", name.data, name.size);
+    if (key->stage == STAGE_FIELDS)
+        key_ask_fields(copy, key);
     if (key->stage != STAGE_PAGES)
         return;
     switch (key->kind->way) {
@@ -348,13 +402,20 @@ static void key_take_page(const struct copy *copy, struct copy_key *key)
     } else if (page && ttl) {
         key->expires_s = ttl->integer < 0 ? 0 : cli_now_s() + (double)ttl->integer / 1000;
         key->next = key_write_page(copy, key, page) ? STAGE_PAGES : STAGE_END;
+        if (strcmp(key->kind->type, "hash") == 0 && !copy->lacks_field_ttls &&
+            page->element[1]->elements > 0) {
+            freeReplyObject(key->page);
+            key->page = page;
+            page = NULL;
+            key->next = STAGE_FIELDS;
+        }
     }
     freeReplyObject(page);
     freeReplyObject(ttl);
 }
 
 /* Takes what the old server has said, and tells the new one. */
-static void key_tell(const struct copy *copy, struct copy_key *key)
+static void key_tell(struct copy *copy, struct copy_key *key)
 {
     switch (key->stage) {
     case STAGE_LOOK:
@@ -362,6 +423,9 @@ static void key_tell(const struct copy *copy, struct copy_key *key)
         break;
     case STAGE_PAGES:
         key_take_page(copy, key);
+        break;
+    case STAGE_FIELDS:
+        key_take_fields(copy, key);
         break;
     case STAGE_END:
         if (key->expires_s > 0) {
@@ -512,6 +576,8 @@ bool cli_redis_keys(struct copy *copy, const redisReply *names)
     }
     while (copy->is_apart && keys_round(copy, keys, names->elements))
         continue;
+    for (size_t i = 0; i < names->elements; i++)
+        freeReplyObject(keys[i].page);
     free(keys);
     return true;
 }
