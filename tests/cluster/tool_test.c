@@ -327,6 +327,16 @@ TEST_WITH(test_json, find_tool, NULL)
     expect("gossamer overlay lookup app/greeting", 0, "peer-");
 }
 
+TEST_WITH(test_restore_replaces_a_policy_that_evicts_no_less, find_tool, NULL)
+{
+    expect("gossamer namespaces set lfu conflict=strong placement=together && "
+           "gossamer namespaces set lfu eviction=volatile-ttl quota_bytes=100000 && "
+           "gossamer set lfu/k v && f=$(mktemp) && gossamer backup $f --ns lfu && "
+           "gossamer namespaces set lfu eviction=allkeys-lfu && "
+           "gossamer restore $f --replace --yes && rm $f && gossamer namespaces show lfu",
+           0, "volatile-ttl");
+}
+
 /* --- redis copy: from the namespace `from` at one peer to `to` at another */
 
 static uint16_t copy_ports[2];

@@ -241,16 +241,25 @@ static bool settings_are_in_use(const struct cli *cli, const char *name)
     return has_keys || percent < 100;
 }
 
+/* Returns which keys a policy may evict: 0 for none, 1 for those with a TTL, 2 for all. */
+static int settings_eviction_reach(const json_t *settings)
+{
+    const char *policy = json_string_value(json_object_get(settings, "eviction"));
+
+    if (!policy || strcmp(policy, "noeviction") == 0)
+        return 0;
+    return strncmp(policy, "volatile-", 9) == 0 ? 1 : 2;
+}
+
 /* Returns whether `settings` could evict keys that `others` keep. */
 static bool settings_evict_more(const json_t *settings, const json_t *others)
 {
-    const json_t *policy = json_object_get(settings, "eviction");
+    int reach = settings_eviction_reach(settings);
     json_int_t quota = cli_integer(settings, "quota_bytes");
     json_int_t other_quota = cli_integer(others, "quota_bytes");
 
-    return policy && ((!json_equal(policy, json_object_get(others, "eviction")) &&
-                       !cli_has_text(others, "eviction", "allkeys-lru")) ||
-                      (quota > 0 && (other_quota == 0 || quota < other_quota)));
+    return reach > 0 && (reach > settings_eviction_reach(others) ||
+                         (quota > 0 && (other_quota == 0 || quota < other_quota)));
 }
 
 /* Returns whether a namespace keeps its current settings, and reports that if the saved ones
