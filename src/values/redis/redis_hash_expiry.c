@@ -179,7 +179,9 @@ static bool expiry_open(struct redis_call *call, struct expiry_request *request,
                         struct redis_parts *hash)
 {
     if (at > 0 &&
-        !redis_when(call, at, (request->has & OPTIONS_TIME) | OPTION_NOT_NEGATIVE, &request->when))
+        !redis_when(call, at,
+                    (request->has & OPTIONS_TIME) | OPTION_NOT_NEGATIVE | OPTION_UNCLAMPED,
+                    &request->when))
         return false;
     request->is_past = request->when > 0 && request->when <= call->edit->wall_ms;
     return redis_open(call, REDIS_HASH, hash) && (at == 0 || hash_may_expire(call));

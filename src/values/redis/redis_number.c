@@ -132,6 +132,7 @@ struct slice redis_digits(int64_t number, uint8_t *room)
 }
 
 #define NUMBER_OVERFLOW "ERR increment would produce NaN or Infinity"
+#define NUMBER_UNSUPPORTED REPLY_NO_FLOAT ": it must be decimal, and at most 10^20"
 
 const char *redis_add_decimal(struct slice a, struct slice b, uint8_t *room, struct slice *sum)
 {
@@ -141,9 +142,11 @@ const char *redis_add_decimal(struct slice a, struct slice b, uint8_t *room, str
     double beyond;
 
     if (a.size > 0 && !number_decimal(a, &value))
-        return REPLY_NO_FLOAT;
+        return redis_double(a, &beyond) ? NUMBER_UNSUPPORTED : REPLY_NO_FLOAT;
     if (!number_decimal(b, &more))
-        return redis_double(b, &beyond) && isinf(beyond) ? NUMBER_OVERFLOW : REPLY_NO_FLOAT;
+        return !redis_double(b, &beyond) ? REPLY_NO_FLOAT
+               : isinf(beyond)           ? NUMBER_OVERFLOW
+                                         : NUMBER_UNSUPPORTED;
     value += more;
     size = (number_size)(value < 0 ? -value : value);
     whole = size / NUMBER_ONE;

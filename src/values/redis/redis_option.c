@@ -49,6 +49,7 @@ bool redis_when(struct redis_call *call, uint32_t index, unsigned unit, uint64_t
         is_bad |= __builtin_mul_overflow(number, 1000, &number);
     if (unit & (OPTION_EX | OPTION_PX))
         is_bad |= __builtin_add_overflow(number, now, &number);
+    is_bad |= (unit & OPTION_UNCLAMPED) && number > (int64_t)CRDT_EXPIRES_MAX;
     if (is_bad) {
         char name[32] = "";
 

@@ -299,6 +299,7 @@ enum {
     OPTION_FNX = 131072,
     OPTION_FXX = 262144,
     OPTION_NOT_NEGATIVE = 524288, /* to redis_when */
+    OPTION_UNCLAMPED = 1048576,   /* to redis_when: refuse a time after CRDT_EXPIRES_MAX */
     OPTIONS_TIME = OPTION_EX | OPTION_PX | OPTION_EXAT | OPTION_PXAT,
 };
 /* redis_option returns the bit of a word, 0: it is none of these. */

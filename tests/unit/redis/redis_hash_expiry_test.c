@@ -29,6 +29,16 @@ TEST(test_setting_and_reading_expiries)
     SAYS("exists k", ":0");
 }
 
+TEST(test_an_expiry_that_cannot_be_stored_is_refused)
+{
+    call_new();
+    SAYS("hsetex k pxat 281474976710655 fields 1 a 1", ":1");
+    SAYS("hpexpireat k 281474976710656 fields 1 a",
+         "-ERR invalid expire time in 'hpexpireat' command");
+    SAYS("hgetex k px 281474976710655 fields 1 a", "-ERR invalid expire time in 'hgetex' command");
+    SAYS("hpexpiretime k fields 1 a", "*1 :281474976710655");
+}
+
 TEST(test_hsetex_and_hgetex)
 {
     call_new();

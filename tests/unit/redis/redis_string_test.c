@@ -64,7 +64,7 @@ TEST(test_decimal_numbers)
     (void)call("set k 1");
     for (unsigned i = 0; i < sizeof none / sizeof none[0]; i++) {
         (void)snprintf(command, sizeof command, "incrbyfloat k %s", none[i]);
-        SAYS(command, NO_FLOAT);
+        assert_memory_equal(call(command), NO_FLOAT, strlen(NO_FLOAT));
     }
     SAYS("incrbyfloat k inf", "-ERR increment would produce NaN or Infinity");
 }
@@ -142,4 +142,12 @@ TEST(test_ifeq_and_delifeq_compare_the_value)
     SAYS("sadd k m", ":1");
     assert_non_null(strstr(call("set k a ifeq m"), "-WRONGTYPE"));
     assert_non_null(strstr(call("delifeq k m"), "-WRONGTYPE"));
+}
+
+TEST(test_a_float_above_the_limit_is_refused_with_the_reason)
+{
+    call_new();
+    assert_non_null(strstr(call("incrbyfloat k 1e21"), "at most 10^20"));
+    SAYS("set k 1e21", "+OK");
+    assert_non_null(strstr(call("incrbyfloat k 1"), "at most 10^20"));
 }
