@@ -114,6 +114,8 @@ static bool scan_read(struct resp_call *call, struct scan_wish *wish)
                                .cursor = (uint64_t)cursor};
     if ((options.has & OPTION_COUNT) && !resp_number(call, options.count, &wish->count))
         return false;
+    if ((options.has & OPTION_TYPE) && options.type.size == 0)
+        wish->type = slice_text("?"); /* like any unknown type, it matches no key */
     if (is_scan && !(options.has & OPTION_MATCH))
         wish->match = slice_text("*");
     if (wish->count > 0 && wish->match.size <= KEY_SIZE_MAX)

@@ -8,7 +8,8 @@ TEST(test_scan_finds_one_of_redis_types)
         {"SCAN 0 TYPE HASH", "*2\r\n$1\r\n0\r\n*1\r\n$2\r\nk2\r\n"},
         {"SCAN 0 TYPE list MATCH *4", "*2\r\n$1\r\n0\r\n*1\r\n$2\r\nk4\r\n"},
         {"SCAN 0 TYPE stream", "*2\r\n$1\r\n0\r\n*0\r\n"},
-        {"SCAN 0 TYPE string", "*2\r\n$1\r\n0\r\n*1\r\n$2\r\nk3\r\n"}};
+        {"SCAN 0 TYPE string", "*2\r\n$1\r\n0\r\n*1\r\n$2\r\nk3\r\n"},
+        {"SCAN 0 TYPE  COUNT 9", "*2\r\n$1\r\n0\r\n*0\r\n"}}; /* an empty type */
     struct result_item items[] = {{.key = slice_text("k1"), .value.type = TYPE_REDIS},
                                   {.key = slice_text("k2"), .value.type = TYPE_REDIS},
                                   {.key = slice_text("k3"), .value.type = TYPE_VALUE},
