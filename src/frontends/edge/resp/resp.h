@@ -601,8 +601,12 @@ bool resp_kind_is_vague(struct slice type, const struct result_item *item);
 /* resp_is_early tells whether a command has to come again, because its database is about to get one
  * order; true: call->fault. */
 bool resp_is_early(struct resp_call *call);
-/* resp_select_in_script answers SELECT in a script, which may name only the selected database. */
-enum resp_verdict resp_select_in_script(struct resp_call *call);
+/* resp_select_in_script answers SELECT in a script, and sets whether the script has left the
+ * client's database. */
+enum resp_verdict resp_select_in_script(struct resp_call *call, bool *is_elsewhere);
+/* resp_replicas_in_script answers WAIT or WAITAOF in a script or transaction, whose writes have not
+ * reached any replica yet. */
+enum resp_verdict resp_replicas_in_script(struct resp_call *call);
 
 /* --- resp_multi.c */
 /* resp_is_in_multi tells whether a command belongs into the transaction that has begun; resp_queue

@@ -136,16 +136,31 @@ RESP_RENDER(resp_memory)
  * has reached. One of them counts as the master. They all have it on disk, so WAITAOF local
  * replicas ms returns the same number, after a 1 for that master. */
 
-RESP_BUILD(resp_replicas_build)
+static bool replicas_check(struct resp_call *call)
 {
     int64_t number;
 
     for (uint32_t i = 1; i < call->count; i++) {
         if (!resp_number(call, call->args[i], &number))
-            return RESP_FAULT;
+            return false;
         if (call->command->arity == 4 && (number < 0 || (i == 1 && number > 1)))
-            return resp_fault(call, PROBLEM_BAD_REQUEST, "value is out of range");
+            return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "value is out of range");
     }
+    return true;
+}
+
+enum resp_verdict resp_replicas_in_script(struct resp_call *call)
+{
+    if (!replicas_check(call))
+        return RESP_FAULT;
+    edge_put_text(call->out, call->command->arity == 4 ? "*2\r\n:0\r\n:0\r\n" : ":0\r\n");
+    return RESP_DONE;
+}
+
+RESP_BUILD(resp_replicas_build)
+{
+    if (!replicas_check(call))
+        return RESP_FAULT;
     call->op->kind = OP_SPACE_GET;
     if (call->slot->resp.step > 0) /* nothing is set for its own */
         call->op->ns = slice_text("_default");

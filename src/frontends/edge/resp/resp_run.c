@@ -33,8 +33,10 @@ static bool run_push(struct resp_call *call, struct resp_run *run, const struct 
         run->are_ours[run->depth] = input->is_builtin;
         run->stack[run->depth++] = script;
     }
-    if (!input->is_builtin)
+    if (!input->is_builtin) {
         run->may_grow = input->allows_oom || resp_script_has_flag(input->text, "allow-oom");
+        run->is_elsewhere = false;
+    }
     run->pushes++;
     return script != NULL;
 }
@@ -101,7 +103,8 @@ bool resp_run_takes(const struct resp_command *command)
     return (command->width > 0 && redis_key_at(slice_text(command->name)) > 0) ||
            command->build == resp_eval || redis_builtin_text(slice_text(command->name)).size > 0 ||
            command->render == resp_ping || command->render == resp_echo ||
-           command->render == resp_time || command->render == resp_published;
+           command->render == resp_time || command->render == resp_published ||
+           command->render == resp_replicas;
 }
 
 static struct slice run_say(struct resp_run *run, const char *text)
@@ -132,16 +135,19 @@ static struct slice run_here(struct resp_call *here, struct resp_run *run)
 
     if (!command || (command->render != resp_ping && command->render != resp_echo &&
                      command->render != resp_time && command->render != resp_select &&
-                     !resp_is_keyless_help(here)))
+                     command->render != resp_replicas && !resp_is_keyless_help(here)))
         return SLICE_NONE;
     run->here.size = 0;
     edge_out_begin(&out, &run->here, EDGE_DETAIL_MAX + (here->count > 1 ? here->args[1].size : 0));
     here->out = &out;
     run->has_time |= command->render == resp_time;
-    if ((command->render == resp_select && resp_select_in_script(here) != RESP_DONE) ||
+    if ((command->render == resp_select &&
+         resp_select_in_script(here, &run->is_elsewhere) != RESP_DONE) ||
+        (command->render == resp_replicas && resp_replicas_in_script(here) != RESP_DONE) ||
         (command->render == resp_time && !resp_knows_time(here)))
         return run_fault(here, run, NULL);
-    if (command->render != resp_select && command->render(here, NULL) != RESP_DONE)
+    if (command->render != resp_select && command->render != resp_replicas &&
+        command->render(here, NULL) != RESP_DONE)
         return SLICE_NONE;
     return edge_out_end(&out, 0) ? buffer_slice(&run->here) : SLICE_NONE;
 }

@@ -78,12 +78,13 @@ struct resp_run {
     uint32_t depth;
     struct script *stack[RUN_DEPTH];
     bool are_ours[RUN_DEPTH];
-    bool is_watching; /* a key that has changed ends it */
-    bool has_read;    /* it has read a key */
-    bool may_grow;    /* the client's script has written, or has the flag allow-oom */
-    bool is_rejected; /* the last command of that script was not run */
-    bool is_ours;     /* the lowest is: after an error nothing is changed */
-    uint32_t pushes;  /* scripts that have begun */
+    bool is_watching;  /* a key that has changed ends it */
+    bool has_read;     /* it has read a key */
+    bool may_grow;     /* the client's script has written, or has the flag allow-oom */
+    bool is_elsewhere; /* that script has selected another database, and may use no key */
+    bool is_rejected;  /* the last command of that script was not run */
+    bool is_ours;      /* the lowest is: after an error nothing is changed */
+    uint32_t pushes;   /* scripts that have begun */
     uint32_t key_count, key_room, asked;
     struct run_key *keys;
     uint16_t *chains;   /* `key_room` lists of keys, by the hash of their names: an index plus 1 */

@@ -140,6 +140,14 @@ bool resp_script_has_flag(struct slice text, const char *flag)
     return end && memmem(text.data, (size_t)(end - text.data), flag, strlen(flag));
 }
 
+/* Returns whether a command of a script depends on the selected database. */
+static bool script_uses_database(const struct resp_command *command)
+{
+    return command->render != resp_select && command->render != resp_ping &&
+           command->render != resp_echo && command->render != resp_time &&
+           command->render != resp_published && command->render != resp_replicas;
+}
+
 bool resp_script_may_call(struct resp_call *here, struct resp_run *run, bool is_read_only)
 {
     const struct resp_command *command = here->command;
@@ -147,7 +155,9 @@ bool resp_script_may_call(struct resp_call *here, struct resp_run *run, bool is_
 
     if (!resp_may_in_script(here) || (command && resp_awaits_upgrade(here)))
         return false;
-    if (!command)
+    if (run->is_elsewhere && (!command || script_uses_database(command)))
+        error = "a script cannot use the keys of another database";
+    else if (!command)
         error = redis_key_at(here->args[0]) ? NULL : "Unknown Redis command called from script";
     else if (!redis_arity_fits(command->arity, here->count))
         error = "Wrong number of args calling Redis command from script";
@@ -156,7 +166,7 @@ bool resp_script_may_call(struct resp_call *here, struct resp_run *run, bool is_
     else if (!run->may_grow && resp_is_full(here->resp) && resp_may_grow(command, here->args))
         error = "-" RESP_OOM;
     else /* as in Redis, a script is not stopped after its first write */
-        run->may_grow |= command->scope == SCOPE_WRITE && command->render != resp_published;
+        run->may_grow |= command->scope == SCOPE_WRITE && script_uses_database(command);
     return !error || edge_refuse(here->fault, PROBLEM_BAD_REQUEST, error);
 }
 

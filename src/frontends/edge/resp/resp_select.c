@@ -114,17 +114,18 @@ RESP_RENDER(resp_select)
     return call->resp->track ? RESP_OP : resp_ok(call); /* the op tracks the keys there */
 }
 
-enum resp_verdict resp_select_in_script(struct resp_call *call)
+enum resp_verdict resp_select_in_script(struct resp_call *call, bool *is_elsewhere)
 {
     char text[NS_SIZE_MAX + 1];
+    bool is_own = slice_equal(select_name(call, text), resp_ns(call->resp));
     int64_t number;
 
-    if (slice_equal(select_name(call, text), resp_ns(call->resp)))
-        return resp_ok(call);
-    return resp_fault(call, PROBLEM_BAD_REQUEST,
-                      resp_integer(call->args[1], &number) && (number < 0 || number > DATABASE_LAST)
-                          ? "DB index is out of range"
-                          : "a script cannot select another database");
+    if (!is_own && !resp_integer(call->args[1], &number))
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "a script cannot select another namespace");
+    if (!is_own && (number < 0 || number > DATABASE_LAST))
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "DB index is out of range");
+    *is_elsewhere = !is_own;
+    return resp_ok(call);
 }
 
 bool resp_is_early(struct resp_call *call)

@@ -289,12 +289,40 @@ TEST(test_what_a_script_may_not_do)
     owner_close(owner);
 }
 
-TEST(test_a_script_may_select_only_its_own_database)
+TEST(test_a_script_may_use_only_its_own_database)
 {
     struct owner *owner = owner_open();
 
     owner_says(owner, "EVAL return~redis.call('select','strong') 0", "+OK\r\n");
-    assert_has(owner_ask(owner, "EVAL return~redis.call('select',1) 0"), "-ERR a script cannot");
+    owner_says(owner, "EVAL return~redis.call('select',1) 0", "+OK\r\n");
+    assert_has(owner_ask(owner, "EVAL redis.call('select',1)redis.call('set','k',1) 1 k"),
+               "-ERR a script cannot");
+    assert_has(owner_ask(owner, "EVAL redis.call('select',1)redis.call('keys','*') 0"),
+               "-ERR a script cannot");
+    owner_says(
+        owner,
+        "EVAL redis.call('select',1)redis.call('select','strong')return~redis.call('exists','k') 0",
+        ":0\r\n");
+    (void)owner_ask(owner, "MULTI");
+    (void)owner_ask(owner, "EVAL redis.call('select',1) 0");
+    (void)owner_ask(owner, "INCR k");
+    (void)owner_ask(owner, "EVAL return~redis.call('incr','k') 0");
+    owner_says(owner, "EXEC", "*3\r\n$-1\r\n:1\r\n:2\r\n");
     assert_has(owner_ask(owner, "EVAL return~redis.call('select',16) 0"), "-ERR DB index is out");
+    owner_close(owner);
+}
+
+TEST(test_wait_does_not_block_in_a_script_or_transaction)
+{
+    struct owner *owner = owner_open();
+
+    owner_says(owner, "EVAL return~redis.call('wait',1,0) 1 k", ":0\r\n");
+    owner_says(owner, "EVAL return~redis.call('waitaof',0,1,0) 0", "*2\r\n:0\r\n:0\r\n");
+    (void)owner_ask(owner, "MULTI");
+    (void)owner_ask(owner, "INCR k");
+    (void)owner_ask(owner, "WAITAOF 1 1 0");
+    (void)owner_ask(owner, "WAIT x 0");
+    owner_says(owner, "EXEC",
+               "*3\r\n:1\r\n*2\r\n:0\r\n:0\r\n-ERR value is not an integer or out of range\r\n");
     owner_close(owner);
 }
