@@ -193,6 +193,7 @@ struct resp {
     uint32_t txn_backoff;         /* what the next failed transaction adds to txn_pause */
     enum { REPLY_ON, REPLY_OFF, REPLY_SKIP } reply; /* CLIENT REPLY */
     bool is_monitor;                                /* it receives the commands of all clients */
+    bool is_readonly, is_no_evict, is_no_touch, can_redirect; /* only shown by CLIENT LIST */
     bool is_paused;                  /* its next command waits for the end of CLIENT PAUSE */
     bool is_held;                    /* its next command waits for a move, or for the clock */
     instant clock_ask_at;            /* when resp_ask_clock may send its next op */
@@ -906,6 +907,7 @@ resp_builder resp_select_build;
 resp_renderer resp_select;
 /* resp_self.c */
 resp_renderer resp_ping, resp_echo, resp_quit, resp_auth, resp_hello, resp_no_effect, resp_time;
+resp_renderer resp_readonly;
 /* resp_slow.c */
 resp_renderer resp_slowlog, resp_latency, resp_monitor;
 /* resp_stream.c */

@@ -35,7 +35,8 @@ static const char *clients_flags(const struct resp *resp, char text[ADDRESS_TEXT
     } flags[] = {{resp->is_monitor, 'O'},          {resp->listens + resp->shards > 0, 'P'},
                  {resp->multi != MULTI_NONE, 'x'}, {resp_is_blocked(resp), 'b'},
                  {modes & TRACK_ON, 't'},          {modes & TRACK_BROKEN, 'R'},
-                 {modes & TRACK_ALL, 'B'}};
+                 {modes & TRACK_ALL, 'B'},         {resp->is_readonly, 'r'},
+                 {resp->is_no_evict, 'e'},         {resp->is_no_touch, 'T'}};
     size_t size = 0;
 
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++)
@@ -92,6 +93,7 @@ static void clients_put(struct edge_out *out, const struct resp *resp, instant n
     clients_put_number(out, " age=", (int64_t)((now - resp->born) / INSTANT_S(1)));
     clients_put_number(out, " idle=", (int64_t)((now - resp->base.since) / INSTANT_S(1)));
     edge_put_texts(out, " flags=", clients_flags(resp, address), NULL);
+    edge_put_text(out, resp->can_redirect ? " capa=r" : " capa=");
     clients_put_number(out, " db=", database < 0 ? 0 : database);
     EDGE_PUT(out, " ns=");
     edge_put(out, resp->ns, resp->ns_size);
@@ -132,6 +134,19 @@ static const char *clients_text(const struct resp *resp, struct slice filter,
     return resp_is_word(filter, "db") ? resp_number_text(text, database < 0 ? 0 : database) : NULL;
 }
 
+/* Returns 1 if `own` has all the letters of `wanted`, 0 if not, and -1 if one is not `known`. */
+static int clients_has_letters(const char *own, const char *known, struct slice wanted)
+{
+    bool has_all = true;
+
+    for (size_t i = 0; i < wanted.size; i++) {
+        if (!wanted.data[i] || !strchr(known, wanted.data[i]))
+            return -1;
+        has_all &= strchr(own, wanted.data[i]) != NULL;
+    }
+    return has_all;
+}
+
 /* Returns 1 if a client passes one filter, 0 if it does not, and -1 if there is no such filter. */
 static int clients_passes(const struct resp *resp, struct slice filter, struct slice value,
                           instant now)
@@ -144,14 +159,10 @@ static int clients_passes(const struct resp *resp, struct slice filter, struct s
         return slice_equal(value, slice_text(text));
     if (resp_is_word(filter, "type"))
         return resp_is_word(value, resp->listens + resp->shards > 0 ? "pubsub" : "normal");
-    if (resp_is_word(filter, "flags")) {
-        for (size_t i = 0; i < value.size; i++) {
-            if (!value.data[i] || !strchr("OPxbtRBNSMdcuAUreTIiE", value.data[i]))
-                return -1;
-            number += !strchr(clients_flags(resp, buffer), value.data[i]);
-        }
-        return number == 0;
-    }
+    if (resp_is_word(filter, "flags"))
+        return clients_has_letters(clients_flags(resp, buffer), "OPxbtRBNSMdcuAUreTIiE", value);
+    if (resp_is_word(filter, "capa"))
+        return clients_has_letters(resp->can_redirect ? "r" : "", "r", value);
     if (!resp_integer(value, &number))
         return -1;
     if (resp_is_word(filter, "maxage") || resp_is_word(filter, "idle"))
@@ -180,8 +191,9 @@ static bool clients_take(const struct clients_wish *wish, uint32_t *at, struct s
 static bool clients_fits(const struct clients_wish *wish, const struct resp *resp,
                          const struct resp *me)
 {
-    static const char *const names[] = {"id", "name", "lib-name", "lib-ver", "user",   "addr", "ip",
-                                        "db", "type", "laddr",    "flags",   "maxage", "idle"};
+    static const char *const names[] = {"id",    "name",   "lib-name", "lib-ver", "user",
+                                        "addr",  "ip",     "db",       "type",    "laddr",
+                                        "flags", "maxage", "idle",     "capa"};
     unsigned given[2] = {0}, passed[2] = {0}; /* a bit for each name, without and with NOT- */
 
     for (uint32_t at = 0; at < wish->count;) {
@@ -258,7 +270,7 @@ static bool clients_check(struct resp_call *call, struct slice filter, struct sl
     bool is_time = resp_is_word(filter, "maxage") || resp_is_word(filter, "idle");
     int passes = clients_passes(call->resp, filter, value, call->conn->now);
     int64_t number = 1;
-    char user[64];
+    char text[64];
 
     if (resp_is_word(filter, "skipme") &&
         (resp_is_word(value, "yes") || resp_is_word(value, "no"))) {
@@ -267,6 +279,10 @@ static bool clients_check(struct resp_call *call, struct slice filter, struct sl
     }
     if ((is_time || resp_is_word(filter, "db")) && !resp_number(call, value, &number))
         return false;
+    if (passes < 0 && (resp_is_word(filter, "flags") || resp_is_word(filter, "capa")))
+        return edge_refuse(
+            call->fault, PROBLEM_BAD_REQUEST, "Unknown ", filter.size == 4 ? "capa" : "flags",
+            " found in the provided filter: ", edge_text_copy(text, sizeof text, value));
     if (passes < 0)
         return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "syntax error");
     if ((is_time || resp_is_word(filter, "id")) && resp_integer(value, &number) && number <= 0)
@@ -274,7 +290,7 @@ static bool clients_check(struct resp_call *call, struct slice filter, struct sl
                            " should be greater than 0");
     if (resp_is_word(filter, "user") && !passes)
         return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "No such user '",
-                           edge_text_copy(user, sizeof user, value), "'");
+                           edge_text_copy(text, sizeof text, value), "'");
     wish->names_me |= passes && (resp_is_word(filter, "id") || resp_is_word(filter, "addr"));
     return !resp_is_word(filter, "type") || clients_type_is_known(call, value);
 }
@@ -505,6 +521,28 @@ static enum resp_verdict client_reply(struct resp_call *call)
     return RESP_DONE;
 }
 
+/* CAPA capability ... Unknown ones are ignored. */
+static enum resp_verdict client_capabilities(struct resp_call *call)
+{
+    for (uint32_t i = 2; i < call->count; i++)
+        call->resp->can_redirect |= resp_is_word(call->args[i], "redirect");
+    return resp_ok(call);
+}
+
+/* NO-EVICT or NO-TOUCH, ON | OFF */
+static enum resp_verdict client_switch(struct resp_call *call)
+{
+    bool is_on = resp_is_word(call->args[2], "on");
+
+    if (!is_on && !resp_is_word(call->args[2], "off"))
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "syntax error");
+    if (resp_is_word(call->args[1], "no-evict"))
+        call->resp->is_no_evict = is_on;
+    else
+        call->resp->is_no_touch = is_on;
+    return resp_ok(call);
+}
+
 static enum resp_verdict client_redirect(struct resp_call *call)
 {
     return resp_reply_number(
@@ -564,18 +602,18 @@ static enum resp_verdict client_tracking_info(struct resp_call *call)
     return RESP_DONE;
 }
 
-/* CAPA, NO-EVICT and NO-TOUCH have no effect here. TRACKING is answered from this table if its
+/* CAPA, NO-EVICT and NO-TOUCH only set flags. TRACKING is answered from this table if its
  * subscription needs no change. */
 static const struct resp_word client_words[] = {{"caching", 3, 3, client_caching},
-                                                {"capa", 3, UINT32_MAX, resp_ok},
+                                                {"capa", 3, UINT32_MAX, client_capabilities},
                                                 {"getname", 2, 2, client_get_name},
                                                 {"getredir", 2, 2, client_redirect},
                                                 {"id", 2, 2, client_id},
                                                 {"info", 2, 2, resp_client_info},
                                                 {"kill", 3, UINT32_MAX, resp_clients_kill},
                                                 {"list", 2, UINT32_MAX, resp_clients_list},
-                                                {"no-evict", 3, 3, resp_ok},
-                                                {"no-touch", 3, 3, resp_ok},
+                                                {"no-evict", 3, 3, client_switch},
+                                                {"no-touch", 3, 3, client_switch},
                                                 {"pause", 3, 4, clients_pause},
                                                 {"reply", 3, 3, client_reply},
                                                 {"setinfo", 4, 4, client_set_info},

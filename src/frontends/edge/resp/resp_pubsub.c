@@ -358,6 +358,7 @@ RESP_RENDER(resp_reset)
     resp->reply = REPLY_ON;
     call->slot->is_silent = false;
     resp->is_resp3 = resp->is_admin = false;
+    resp->is_readonly = resp->is_no_evict = resp->is_no_touch = false;
     resp->token = 0;
     call->conn->writer = 0;
     resp_enter_app(resp, SLICE_NONE);

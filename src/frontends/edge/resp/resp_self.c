@@ -166,6 +166,14 @@ RESP_RENDER(resp_no_effect)
     return resp_ok(call);
 }
 
+/* READONLY and READWRITE only set a flag of CLIENT LIST. */
+RESP_RENDER(resp_readonly)
+{
+    (void)result;
+    call->resp->is_readonly = resp_is_word(call->args[0], "readonly");
+    return resp_ok(call);
+}
+
 /* Seconds since 1970, and the microseconds of this one. */
 RESP_RENDER(resp_time)
 {

@@ -62,7 +62,20 @@ TEST(test_a_list_of_all_clients)
                 {"CLIENT LIST NOT-DB 0 NOT-DB 1", 2},
                 {"CLIENT LIST ID 1 ID 2", 2},
                 {"CLIENT LIST NOT-ID 1 NOT-ID 2", 0},
-                {"CLIENT LIST MAXAGE 5", 0}};
+                {"CLIENT LIST MAXAGE 5", 0},
+                {"READONLY", 0},
+                {"CLIENT NO-EVICT on", 0},
+                {"CLIENT NO-TOUCH on", 0},
+                {"CLIENT LIST FLAGS reT", 1},
+                {"CLIENT LIST NOT-FLAGS r", 1},
+                {"READWRITE", 0},
+                {"CLIENT NO-EVICT off", 0},
+                {"CLIENT NO-TOUCH off", 0},
+                {"CLIENT LIST FLAGS N", 2},
+                {"CLIENT LIST CAPA r", 0},
+                {"CLIENT CAPA redirect", 0},
+                {"CLIENT LIST CAPA r", 1},
+                {"CLIENT LIST NOT-CAPA r", 1}};
     struct client client;
     struct edge_conn *other;
 
@@ -109,7 +122,7 @@ TEST(test_kill)
         {"CLIENT KILL ID 1", ":0\r\n", ""},
         {"CLIENT KILL NAME nobody", ":0\r\n", ""},
         {"CLIENT KILL NOT-NAME nobody", ":1\r\n", "x"},
-        {"CLIENT KILL NOT-FLAGS Q", "-ERR syntax error\r\n", ""},
+        {"CLIENT KILL NOT-FLAGS Q", "-ERR Unknown flags found in the provided filter: Q\r\n", ""},
         {"CLIENT KILL IDLE 0", "-ERR the time should be greater than 0\r\n", ""},
         {"CLIENT KILL SKIPME maybe", "-ERR syntax error\r\n", ""},
         {"CLIENT KILL ID 1 TYPE", "-ERR syntax error\r\n", ""}};
