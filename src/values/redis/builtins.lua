@@ -338,8 +338,8 @@ while true do
 end
 local keys, found = (#ARGV - at) / 2, {}
 if keys % 1 ~= 0 then
-  return redis.error_reply('ERR Unbalanced XREAD list of streams: for each stream key an ID or ' ..
-    "'$' must be specified.")
+  return redis.error_reply("ERR Unbalanced '" .. KEYS[1] .. "' list of streams: for each stream " ..
+    "key an ID or '" .. (in_group and '>' or '$') .. "' must be specified.")
 elseif in_group and not group then
   return redis.error_reply('ERR Missing GROUP option for XREADGROUP')
 end

@@ -84,16 +84,17 @@ static bool bit_read_part(struct redis_call *call, uint32_t at, struct bit_part 
     *part = (struct bit_part){.has_end = call->count > at + 1};
     if (call->count > at + 3)
         return reply_refuse(call, REPLY_SYNTAX);
-    if ((call->count > at && !redis_arg_integer(call, at, &from)) ||
-        (part->has_end && !redis_arg_integer(call, at + 1, &to)))
+    if (call->count > at && !redis_arg_integer(call, at, &from))
         return false;
-    if (at == 2 && from < 0 && to < 0 && from > to) /* BITCOUNT looks no further */
-        return true;
     if (call->count == at + 3) {
         unit = redis_word(call->args[at + 2], "bit") ? 1 : 8;
         if (unit == 8 && !redis_word(call->args[at + 2], "byte"))
             return reply_refuse(call, REPLY_SYNTAX);
     }
+    if (part->has_end && !redis_arg_integer(call, at + 1, &to))
+        return false;
+    if (at == 2 && from < 0 && to < 0 && from > to) /* BITCOUNT looks no further */
+        return true;
     size = unit == 1 ? size * 8 : size;
     from = from < 0 ? from + size : from;
     to = to < 0 ? to + size : to;

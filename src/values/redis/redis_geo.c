@@ -8,7 +8,6 @@
 #include <stdlib.h>
 
 #define NO_UNIT "ERR unsupported unit provided. please use M, KM, FT, MI"
-#define NO_MEMBER "ERR could not decode requested zset member"
 #define VERTICES_MAX 4096 /* of a polygon; each candidate is compared with all edges */
 
 /* --- arguments */
@@ -243,11 +242,16 @@ static bool geo_read_box(struct redis_call *call, uint32_t at, struct geo_search
 /* Where nothing is, no member is missed. */
 static bool geo_read_member(struct redis_call *call, uint32_t at, struct geo_search *search)
 {
+    struct slice member = call->args[at];
     double score = 0;
+    char why[160];
 
     search->has |= GEO_FROM_MEMBER;
-    if (search->zset.seqs[0].count > 0 && !zset_find(&search->zset, call->args[at], &score))
-        return reply_refuse(call, NO_MEMBER);
+    if (search->zset.seqs[0].count > 0 && !zset_find(&search->zset, member, &score)) {
+        snprintf(why, sizeof why, "ERR member %.*s does not exist",
+                 (int)(member.size < 128 ? member.size : 128), (const char *)member.data);
+        return reply_refuse(call, why);
+    }
     search->shape.center = geo_score_place(score);
     return true;
 }

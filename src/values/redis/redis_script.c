@@ -110,7 +110,7 @@ bool redis_script(struct redis_call *call)
             redis_reply_time(call);
         if (slice_equal(slice_of(call->reply->data, call->reply->size), slice_text(ARITY_ERROR))) {
             call->reply->size = 0;
-            reply_error(call, "ERR Wrong number of args calling Redis command from script");
+            reply_error(call, "ERR Wrong number of args calling command from script");
         }
         script_keep_value(call);
         if (is_alone)

@@ -70,7 +70,7 @@ static bool first_line(struct script *script, struct slice *text)
     text->size -= line.size;
     word = first_word(&line);
     if (!slice_equal(word, slice_text("#!lua")))
-        return first_fault(script, "ERR Unexpected engine in script shebang: ", word);
+        return first_fault(script, "ERR Could not find scripting engine for the shebang: ", word);
     for (word = first_word(&line); word.size > 0; word = first_word(&line)) {
         if (!slice_has_prefix(word, flags))
             return first_fault(script, "ERR Unknown lua shebang option: ", word);

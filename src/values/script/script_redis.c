@@ -112,7 +112,7 @@ static bool call_send(lua_State *lua)
     }
     words = lua_newuserdata(lua, (size_t)count * sizeof *words);
     if (!call_read(lua, words, count)) {
-        error_push(lua, "ERR Lua redis lib command arguments must be strings or integers");
+        error_push(lua, "ERR Command arguments must be strings or integers");
         return false;
     }
     script_work(script, CALL_WORK);
@@ -234,11 +234,11 @@ static int redis_sha1hex(lua_State *lua)
 static int redis_log(lua_State *lua)
 {
     if (lua_gettop(lua) < 2)
-        return error_raise(lua, "ERR redis.log() requires two arguments or more.");
+        return error_raise(lua, "ERR server.log() requires two arguments or more.");
     if (!lua_isnumber(lua, 1))
         return error_raise(lua, "ERR First argument must be a number (log level).");
     if (lua_tointeger(lua, 1) < 0 || lua_tointeger(lua, 1) > 3)
-        return error_raise(lua, "ERR Invalid debug level.");
+        return error_raise(lua, "ERR Invalid log level.");
     return 0;
 }
 
@@ -255,7 +255,7 @@ static int redis_setresp(lua_State *lua)
 static int redis_set_repl(lua_State *lua)
 {
     if (lua_gettop(lua) != 1)
-        return error_raise(lua, "ERR redis.set_repl() requires two arguments.");
+        return error_raise(lua, "ERR server.set_repl() requires one argument.");
     if (lua_tointeger(lua, 1) & ~3)
         return error_raise(lua, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, "
                                 "REPL_ALL or REPL_NONE.");

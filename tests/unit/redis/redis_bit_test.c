@@ -30,7 +30,8 @@ TEST(test_counting)
     SAYS("BITCOUNT b 3 1", ":0");
     SAYS("BITCOUNT b 0", ":26");
     SAYS("BITCOUNT b 0 1 x", "-ERR syntax error");
-    SAYS("BITCOUNT b -1 -3 x", ":0");
+    SAYS("BITCOUNT b -1 -3 bit", ":0");
+    SAYS("BITCOUNT b -1 -3 x", "-ERR syntax error");
 }
 
 TEST(test_finding)
@@ -76,4 +77,10 @@ TEST(test_bitcount_without_an_end)
     SAYS("set k foobar", "+OK");
     SAYS("bitcount k 1", ":22");
     SAYS("bitcount k -1", ":4");
+}
+
+TEST(test_the_unit_is_checked_before_the_end)
+{
+    call_new();
+    SAYS("bitpos k 0 1 x y", "-ERR syntax error");
 }

@@ -32,7 +32,8 @@ TEST(test_search)
          "*2 *2 $5 edge1 $8 279.7405 *2 $5 edge2 $8 279.7403");
     SAYS("GEOSEARCH g FROMMEMBER Palermo BYRADIUS 1 m WITHHASH",
          "*1 *2 $7 Palermo :3479099956230698");
-    SAYS("GEOSEARCH g FROMMEMBER none BYRADIUS 1 m", "-ERR could not decode requested zset member");
+    SAYS("GEOSEARCH g FROMMEMBER none BYRADIUS 1 m", "-ERR member none does not exist");
+    SAYS("GEOSEARCH g FROMMEMBER a\r\nb BYRADIUS 1 m", "-ERR member a  b does not exist");
     SAYS("GEOSEARCH g FROMMEMBER Palermo FROMLONLAT 1 2", "-ERR syntax error");
     SAYS("GEOSEARCH g BYRADIUS 1 m ASC DESC ANY",
          "-ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for GEOSEARCH");

@@ -141,9 +141,9 @@ static struct slice redis_answer(const struct slice *words, uint32_t count)
     struct slice told = redis_ask(words, count);
 
     if (slice_has_prefix(told, slice_text("-ERR unknown command")))
-        return slice_text("-ERR Unknown Redis command called from script\r\n");
+        return slice_text("-ERR Unknown command called from script\r\n");
     if (slice_has_prefix(told, slice_text("-ERR wrong number of arguments")))
-        return slice_text("-ERR Wrong number of args calling Redis command from script\r\n");
+        return slice_text("-ERR Wrong number of args calling command from script\r\n");
     return told;
 }
 

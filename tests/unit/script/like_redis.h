@@ -6,7 +6,8 @@
  *   resp2  what the client gets, and `resp3` after HELLO 3
  *
  * With the socket of a redis-server that has nothing else to do in REDIS_SOCKET the tests ask it,
- * and write the files anew from their lines `eval`. */
+ * and write the files anew from their lines `eval`. Some errors have the wording of Valkey 9
+ * instead, which must be restored afterwards. */
 #ifndef GOSSAMER_TEST_LIKE_REDIS_H
 #define GOSSAMER_TEST_LIKE_REDIS_H
 

@@ -8,8 +8,9 @@
 #include <stdlib.h>
 #include "resp_run.h"
 
-#define UNBLOCK_WAIT_US INSTANT_S(1) /* for a blocked client that is checking its keys */
-#define FILTER_WORDS_MAX 4096u       /* each is compared with every client */
+#define UNBLOCK_WAIT_US INSTANT_S(1)    /* for a blocked client that is checking its keys */
+#define FILTER_WORDS_MAX 4096u          /* each is compared with every client */
+#define PAUSE_MS_MAX (INT64_MAX / 2000) /* its end must fit into an instant */
 
 /* The filters of LIST or KILL. A client is meant if it passes all of them. */
 struct clients_wish {
@@ -425,7 +426,7 @@ static enum resp_verdict clients_pause(struct resp_call *call)
 
     if (!is_all && !resp_is_word(call->args[3], "write"))
         return resp_fault(call, PROBLEM_BAD_REQUEST, "CLIENT PAUSE mode must be WRITE or ALL");
-    if (!resp_integer(call->args[2], &ms) || ms > INT32_MAX)
+    if (!resp_integer(call->args[2], &ms) || ms > PAUSE_MS_MAX)
         return resp_fault(call, PROBLEM_BAD_REQUEST, "timeout is not an integer or out of range");
     if (ms < 0)
         return resp_fault(call, PROBLEM_BAD_REQUEST, "timeout is negative");
@@ -554,6 +555,10 @@ static enum resp_verdict client_caching(struct resp_call *call)
     unsigned modes = resp_track_state(call->resp).modes;
     bool is_yes = resp_is_word(call->args[2], "yes");
 
+    if (!modes)
+        return resp_fault(call, PROBLEM_BAD_REQUEST,
+                          "CLIENT CACHING can be called only when the client is in tracking mode "
+                          "with OPTIN or OPTOUT mode enabled");
     if (!is_yes && !resp_is_word(call->args[2], "no"))
         return resp_fault(call, PROBLEM_BAD_REQUEST, "syntax error");
     if (!(modes & (is_yes ? TRACK_ASKED : TRACK_UNLESS)))

@@ -17,6 +17,7 @@
 #define SKIP_SIZE_MAX (512u << 20) /* bytes of one that is passed over: Redis takes no more */
 #define PARSE_NO_LENGTH "expected '$' and the length of an argument"
 #define PARSE_BAD_LENGTH "invalid bulk length"
+#define PARSE_BAD_CRLF "invalid CRLF in request"
 #define PARSE_TOO_LONG "a command is limited to 8 MiB: split it"
 
 bool resp_is_word(struct slice text, const char *word)
@@ -94,6 +95,20 @@ static enum status parse_refuse(struct resp_parser *parser, const char *why)
     return STATUS_BAD;
 }
 
+/* Refuses the length at parser->at: for `why`, unless its line ends with a CR that has no LF. */
+static enum status parse_refuse_length(struct resp_parser *parser, struct slice bytes,
+                                       const char *why)
+{
+    size_t at = parser->at + 1;
+
+    while (at < bytes.size && bytes.data[at] >= '0' && bytes.data[at] <= '9')
+        at++;
+    return parse_refuse(parser,
+                        at + 1 < bytes.size && bytes.data[at] == '\r' && bytes.data[at + 1] != '\n'
+                            ? PARSE_BAD_CRLF
+                            : why);
+}
+
 /* One element; `at` moves behind it only when it is whole. */
 static enum status parse_element(struct resp_parser *parser, struct slice bytes,
                                  const struct resp_bounds *bounds, struct slice *element)
@@ -105,8 +120,8 @@ static enum status parse_element(struct resp_parser *parser, struct slice bytes,
     if (status == STATUS_INCOMPLETE)
         return status;
     if (status != STATUS_OK || size < 0)
-        return parse_refuse(parser,
-                            bytes.data[parser->at] == '$' ? PARSE_BAD_LENGTH : PARSE_NO_LENGTH);
+        return parse_refuse_length(
+            parser, bytes, bytes.data[parser->at] == '$' ? PARSE_BAD_LENGTH : PARSE_NO_LENGTH);
     if ((uint64_t)size > bounds->size && bounds->size < bounds->total)
         return parse_refuse(parser, "an argument is too long for an unauthenticated client");
     if (at > bounds->total || (uint64_t)size > bounds->total - at) {
@@ -116,7 +131,8 @@ static enum status parse_element(struct resp_parser *parser, struct slice bytes,
     if (bytes.size - at < (uint64_t)size + 2)
         return STATUS_INCOMPLETE;
     if (bytes.data[at + (size_t)size] != '\r' || bytes.data[at + (size_t)size + 1] != '\n')
-        return parse_refuse(parser, "an argument does not match its declared length");
+        return parse_refuse(parser,
+                            PARSE_BAD_CRLF ": an argument does not match its declared length");
     *element = slice_of(bytes.data + at, (size_t)size);
     parser->at = at + (size_t)size + 2;
     return STATUS_OK;
@@ -139,8 +155,9 @@ enum status resp_parse(struct resp_parser *parser, struct slice bytes,
         if (status == STATUS_OK && count <= 0)
             return STATUS_OK; /* an array of nothing asks for nothing */
         if (status != STATUS_OK || count > bounds->count)
-            return parse_refuse(parser, "invalid multibulk length: a command may have up to "
-                                        "1048576 arguments, or 10 before AUTH");
+            return parse_refuse_length(parser, bytes,
+                                       "invalid multibulk length: a command may have up to "
+                                       "1048576 arguments, or 10 before AUTH");
         if ((uint64_t)count * ELEMENT_SIZE_MIN > bounds->total)
             return parse_refuse(parser, PARSE_TOO_LONG);
         parser->count = (uint32_t)count;

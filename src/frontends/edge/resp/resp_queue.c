@@ -189,8 +189,9 @@ static bool queue_words(struct resp_call *call, struct resp_queue *queue)
     uint8_t *room;
 
     if (!resp_run_takes(call->command))
-        return edge_refuse(call->fault, PROBLEM_NOT_IMPLEMENTED, "'", call->command->name,
-                           "' is not allowed in a transaction");
+        return edge_refuse(call->fault, PROBLEM_NOT_IMPLEMENTED, "Command '", call->command->name,
+                           call->resp->subcommand[0] ? "|" : "", call->resp->subcommand,
+                           "' not allowed inside a transaction");
     for (uint32_t i = 0; i < call->count; i++)
         size += REDIS_ARG_SIZE + call->args[i].size;
     if (!edge_budget_keeps(call->conn, resp_queue_held(call->resp), 2 * size)) {

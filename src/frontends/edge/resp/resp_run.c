@@ -259,9 +259,9 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
         return run_want_key(call, run, at, reply);
     *reply = run_here(&here, run);
     if (reply->size == 0)
-        *reply = run_say(run, at == 0 ? "-ERR This Redis command is not allowed from script\r\n"
-                                      : "-ERR Wrong number of args calling Redis command from "
-                                        "script\r\n");
+        *reply =
+            run_say(run, at == 0 ? "-ERR This Redis command is not allowed from script\r\n"
+                                 : "-ERR Wrong number of args calling command from script\r\n");
     return RESP_DONE;
 }
 

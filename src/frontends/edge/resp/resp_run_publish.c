@@ -22,7 +22,7 @@ static const char *publish_keep(const struct resp_call *call, struct resp_run *r
     struct writer at = writer_over(bytes, sizeof bytes);
 
     if (call->count != 3)
-        return "-ERR Wrong number of args calling Redis command from script\r\n";
+        return "-ERR Wrong number of args calling command from script\r\n";
     if (call->args[1].size > CHANNEL_SIZE_MAX)
         return "-ERR a channel name is limited to 4096 bytes\r\n";
     write_u64(&at, is_exec ? run->fed : IN_SCRIPT);

@@ -405,7 +405,7 @@ enum resp_verdict resp_listing_begin(struct resp_call *call, struct resp_run *ru
     resp_run_clear_listing(run);
     if (own.count < 2 || (own.command->build != resp_scan && own.count > 2))
         return resp_fault(call, PROBLEM_BAD_REQUEST,
-                          "Wrong number of args calling Redis command from script");
+                          "Wrong number of args calling command from script");
     run->asked = RUN_LIST;
     return scan_read(&own, &wish) ? RESP_OP : RESP_FAULT;
 }

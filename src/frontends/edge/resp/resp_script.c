@@ -158,9 +158,9 @@ bool resp_script_may_call(struct resp_call *here, struct resp_run *run, bool is_
     if (run->is_elsewhere && (!command || script_uses_database(command)))
         error = "a script cannot use the keys of another database";
     else if (!command)
-        error = redis_key_at(here->args[0]) ? NULL : "Unknown Redis command called from script";
+        error = redis_key_at(here->args[0]) ? NULL : "Unknown command called from script";
     else if (!redis_arity_fits(command->arity, here->count))
-        error = "Wrong number of args calling Redis command from script";
+        error = "Wrong number of args calling command from script";
     else if (is_read_only && (command->render == resp_published || redis_writes(here->args[0])))
         error = "Write commands are not allowed from read-only scripts.";
     else if (!run->may_grow && resp_is_full(here->resp) && resp_may_grow(command, here->args))

@@ -2,6 +2,8 @@
  * after the other; when all are empty the peer is told as soon as one of them changes. The owner
  * wakes the waiting clients in order of arrival (docs/internals/transactions.md#blocked-clients).
  * Taking is a change of its own, so nothing is taken for a client that has gone. */
+#include <stdlib.h>
+
 #include "resp_run.h"
 
 /* --- waiting */
@@ -32,6 +34,18 @@ static bool wait_is_move(const struct resp_command *command)
     return strstr(command->name, "lmove") || strstr(command->name, "poplpush");
 }
 
+/* Returns the error for a timeout that resp_seconds has refused. */
+static const char *wait_timeout_error(struct slice timeout)
+{
+    char text[64], *end;
+
+    if (timeout.size > 0 && timeout.data[0] == '-')
+        return "timeout is negative";
+    return strtod(edge_text_copy(text, sizeof text, timeout), &end) > 1e11 && !*end
+               ? "timeout is out of range"
+               : "timeout is not a float or out of range";
+}
+
 bool resp_wait_read(struct resp_call *call, struct resp_run *run)
 {
     static const char *const last[] = {"blpop",      "brpop",    "blmove",
@@ -51,10 +65,7 @@ bool resp_wait_read(struct resp_call *call, struct resp_run *run)
     if (at == 0)
         return true;
     if (!resp_seconds(call->args[at], &us))
-        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
-                           call->args[at].size > 0 && call->args[at].data[0] == '-'
-                               ? "timeout is negative"
-                               : "timeout is not a float or out of range");
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, wait_timeout_error(call->args[at]));
     run->until = us == 0 ? INSTANT_NEVER : instant_add(call->conn->now, us);
     run->ticket.number = TICKET_NEW;
     run->lists[0] = wait_hash(call->args[1]);

@@ -276,3 +276,16 @@ TEST(test_PAUSE_holds_writes_until_it_ends)
     redis_hears(client, ":1\r\n");
     owner_close(owner);
 }
+
+TEST(test_a_long_pause_and_wrong_arguments)
+{
+    struct owner *owner = owner_open();
+
+    assert_has(owner_ask(owner, "CLIENT CACHING maybe"),
+               "only when the client is in tracking mode");
+    assert_has(owner_ask(owner, "CLIENT LIST FLAGS NZ"), "-ERR Unknown flags found");
+    owner_says(owner, "CLIENT NO-EVICT maybe", "-ERR syntax error\r\n");
+    owner_says(owner, "CLIENT PAUSE 10000000000000 WRITE", "+OK\r\n");
+    owner_says(owner, "CLIENT UNPAUSE", "+OK\r\n");
+    owner_close(owner);
+}

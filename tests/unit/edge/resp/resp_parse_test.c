@@ -134,3 +134,15 @@ TEST(test_a_request_is_bounded_as_a_whole)
     assert_int_equal(parse("*4\r\n$9\r\n123456789\r\n$9\r\n123456789\r\n$9\r\n123456789\r\n$9\r\n"),
                      STATUS_BAD);
 }
+
+TEST(test_a_broken_line_end_is_named)
+{
+    static const char *const bad[] = {"*1\rx", "*1\r\n$1\rx", "*1\r\n$1\r\nax\n"};
+
+    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+        struct resp_parser parser = {0};
+
+        assert_int_equal(resp_parse(&parser, slice_text(bad[i]), &bounds, args), STATUS_BAD);
+        assert_non_null(strstr(parser.why, "invalid CRLF in request"));
+    }
+}

@@ -272,7 +272,7 @@ TEST(test_what_a_script_may_not_do)
         const char *words, *error;
     } rows[] = {
         {"EVAL_RO redis.call('publish','c','m') 0", "not allowed from read-only scripts"},
-        {"EVAL redis.call('nothing','k') 1 k", "Unknown Redis command"},
+        {"EVAL redis.call('nothing','k') 1 k", "Unknown command"},
         {"EVAL redis.call('get','k','k') 0", "Wrong number of args"},
         {"EVAL redis.call('get','k','k') 1 k", "Wrong number of args"},
         {"EVAL setmetatable(_G,{}) 0", "readonly table"},
@@ -324,5 +324,15 @@ TEST(test_wait_does_not_block_in_a_script_or_transaction)
     (void)owner_ask(owner, "WAIT x 0");
     owner_says(owner, "EXEC",
                "*3\r\n:1\r\n*2\r\n:0\r\n:0\r\n-ERR value is not an integer or out of range\r\n");
+    owner_close(owner);
+}
+
+TEST(test_a_transaction_names_the_subcommand_that_it_refuses)
+{
+    struct owner *owner = owner_open();
+
+    (void)owner_ask(owner, "MULTI");
+    owner_says(owner, "CLIENT REPLY ON",
+               "-ERR Command 'client|reply' not allowed inside a transaction\r\n");
     owner_close(owner);
 }

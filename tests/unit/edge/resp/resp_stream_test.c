@@ -15,8 +15,9 @@ TEST(test_at_once)
         {"XREAD COUNT 5 STREAMS a b 0 0", "*2\r\n" ONE("a", "1-1") ONE("b", "2-1")},
         {"XREAD STREAMS a b 1-1 0", "*1\r\n" ONE("b", "2-1")},
         {"XREAD STREAMS a $", "*-1\r\n"},
-        {"XREAD STREAMS a b 0", "-ERR Unbalanced XREAD list of streams: for each stream key an ID "
-                                "or '$' must be specified.\r\n"},
+        {"XREAD STREAMS a b 0",
+         "-ERR Unbalanced 'xread' list of streams: for each stream key an ID "
+         "or '$' must be specified.\r\n"},
         {"XREAD BLOCK -1 STREAMS a 0", "-ERR timeout is negative\r\n"},
         {"XREAD BLOCK x STREAMS a 0", "-ERR timeout is not an integer or out of range\r\n"},
         {"XREAD NOACK STREAMS a 0", "-ERR The NOACK option is only supported by XREADGROUP. You "

@@ -125,6 +125,7 @@ TEST(test_times)
 {
     struct owner *owner = owner_open();
 
+    owner_says(owner, "BLPOP a 0x7FFFFFFFFFFFFF", "-ERR timeout is out of range\r\n");
     owner_says(owner, "BLPOP a x", "-ERR timeout is not a float or out of range\r\n");
     owner_says(owner, "BLPOP a -1", "-ERR timeout is negative\r\n");
     owner_close(owner);
