@@ -437,6 +437,7 @@ static inline bool resp_is_full(const struct resp *resp)
     return resp_peer(resp->base.edge)->has_maxmemory && config->full &&
            config->full(config->context, resp_ns(resp));
 }
+#define RESP_NOT_BUSY "-NOTBUSY No scripts in execution need to be killed: they have limits"
 #define RESP_OOM "OOM command not allowed when used memory > 'maxmemory'."
 /* resp_memory_tell answers MEMORY, but for USAGE. */
 enum resp_verdict resp_memory_tell(struct resp_call *call);

@@ -436,8 +436,7 @@ RESP_RENDER(resp_function)
     resp_args(call);
     word = function_word(call);
     if (!word && resp_is_word(call->args[1], "kill"))
-        return resp_fault(call, PROBLEM_BAD_REQUEST,
-                          "-NOTBUSY No scripts in execution need to be killed: they have limits");
+        return resp_fault(call, PROBLEM_BAD_REQUEST, RESP_NOT_BUSY);
     if (!word)
         return resp_no_word(call);
     if (!result)

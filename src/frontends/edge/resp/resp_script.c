@@ -122,6 +122,8 @@ RESP_RENDER(resp_script)
         script_code_cache_delete(resp_peer(edge)->texts);
         resp_peer(edge)->texts = NULL;
         EDGE_PUT(call->out, "+OK\r\n");
+    } else if (resp_is_word(call->args[1], "kill") && call->count == 2) {
+        return resp_fault(call, PROBLEM_BAD_REQUEST, RESP_NOT_BUSY);
     } else if (resp_is_word(call->args[1], "flush") && call->count == 3) {
         return resp_fault(call, PROBLEM_BAD_REQUEST, "SCRIPT FLUSH only support SYNC|ASYNC option");
     } else {

@@ -195,6 +195,8 @@ static enum resp_verdict table_get_keys(struct resp_call *call)
         return resp_fault(call, PROBLEM_BAD_REQUEST,
                           "Invalid number of arguments specified for command");
     more = movable ? table_find_movable(movable, args, (uint32_t)count, &first) : 0;
+    if (more < 0 && command->build == resp_eval) /* a script need not have keys */
+        more = 0;
     keys.last += keys.last < 0 ? count : 0;
     if (more < 0 || keys.last >= count)
         return resp_fault(call, PROBLEM_BAD_REQUEST, "Invalid arguments specified for command");
@@ -222,7 +224,7 @@ const char *resp_subcommands(const struct resp_command *command)
         {"memory", "doctor help malloc-stats purge stats usage"},
         {"object", "encoding help refcount"},
         {"pubsub", "channels help numpat numsub shardchannels shardnumsub"},
-        {"script", "exists flush help load show"},
+        {"script", "exists flush help kill load show"},
         {"slowlog", "get help len reset"},
         {"xgroup", "create createconsumer delconsumer destroy help setid"},
         {"xinfo", "consumers groups help stream"}};
@@ -305,72 +307,6 @@ static void table_infos(struct resp_call *call)
     }
 }
 
-/* Counts the names of a command and its subcommands that match, and writes them unless `out` is
- * NULL. */
-static size_t table_list_one(struct edge_out *out, const struct resp_command *command,
-                             struct slice pattern)
-{
-    const char *next = resp_subcommands(command);
-    size_t count = 0;
-    char name[64];
-
-    (void)snprintf(name, sizeof name, "%s", command->name);
-    for (;;) {
-        int size = next ? (int)strcspn(next, " ") : 0;
-
-        if (glob_matches(pattern, slice_text(name))) {
-            count++;
-            if (out)
-                resp_put_text(out, name);
-        }
-        if (size == 0)
-            return count;
-        (void)snprintf(name, sizeof name, "%s|%.*s", command->name, size, next);
-        next += size + (next[size] == ' ');
-    }
-}
-
-/* LIST [FILTERBY PATTERN pattern | FILTERBY MODULE name] */
-static enum resp_verdict table_list(struct resp_call *call)
-{
-    bool is_filtered = call->count == 5 && resp_is_word(call->args[2], "filterby");
-    struct slice pattern = is_filtered ? call->args[4] : slice_text("*");
-    size_t count = 0;
-
-    if (is_filtered && resp_is_word(call->args[3], "aclcat"))
-        return resp_fault(call, PROBLEM_NOT_IMPLEMENTED, "FILTERBY ACLCAT is not supported");
-    if (is_filtered && resp_is_word(call->args[3], "module"))
-        pattern = SLICE_NONE; /* there are no modules */
-    else if (call->count != 2 && (!is_filtered || !resp_is_word(call->args[3], "pattern")))
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "syntax error");
-    for (size_t i = 0; i < RESP_COMMAND_COUNT; i++)
-        count += table_list_one(NULL, &RESP_COMMANDS[i], pattern);
-    resp_put_count(call->out, count);
-    for (size_t i = 0; i < RESP_COMMAND_COUNT; i++)
-        (void)table_list_one(call->out, &RESP_COMMANDS[i], pattern);
-    return RESP_DONE;
-}
-
-RESP_RENDER(resp_commands)
-{
-    (void)result;
-    if (call->count == 1 || resp_is_word(call->args[1], "info"))
-        table_infos(call);
-    else if (resp_is_word(call->args[1], "list"))
-        return table_list(call);
-    else if (resp_is_word(call->args[1], "getkeys") && call->count > 2)
-        return table_get_keys(call);
-    else if (resp_is_word(call->args[1], "count"))
-        resp_put_number(call->out, RESP_COMMAND_COUNT);
-    else if (resp_is_word(call->args[1], "docs"))
-        table_docs(call);
-    else
-        return resp_no_word(call);
-    return RESP_DONE;
-}
-
-/* --- ACL. Users are API tokens: a client is the user `default`, with the rights of its token. */
-
 /* Words of Redis for the groups of our table; the first ones are scopes. */
 static const struct {
     const char *word, *group;
@@ -399,11 +335,100 @@ static bool acl_is_in(const struct resp_command *command, size_t group)
     return command->scope == (group == 0 ? SCOPE_READ : SCOPE_WRITE);
 }
 
+/* Returns the index of a category in acl_groups, or ACL_GROUPS. */
+static size_t acl_find_group(struct slice word)
+{
+    size_t group = 0;
+
+    while (group < ACL_GROUPS && !resp_is_word(word, acl_groups[group].word))
+        group++;
+    return group;
+}
+
+/* Returns whether Redis has a category that acl_groups lacks. */
+static bool acl_is_unsupported(struct slice word)
+{
+    return resp_is_word(word, "admin") || resp_is_word(word, "blocking") ||
+           resp_is_word(word, "dangerous") || resp_is_word(word, "fast") ||
+           resp_is_word(word, "slow");
+}
+
+/* Counts the names of a command and its subcommands that match, and writes them unless `out` is
+ * NULL. */
+static size_t table_list_one(struct edge_out *out, const struct resp_command *command,
+                             struct slice pattern)
+{
+    const char *next = resp_subcommands(command);
+    size_t count = 0;
+    char name[64];
+
+    (void)snprintf(name, sizeof name, "%s", command->name);
+    for (;;) {
+        int size = next ? (int)strcspn(next, " ") : 0;
+
+        if (glob_matches(pattern, slice_text(name))) {
+            count++;
+            if (out)
+                resp_put_text(out, name);
+        }
+        if (size == 0)
+            return count;
+        (void)snprintf(name, sizeof name, "%s|%.*s", command->name, size, next);
+        next += size + (next[size] == ' ');
+    }
+}
+
+/* LIST [FILTERBY PATTERN pattern | FILTERBY MODULE name | FILTERBY ACLCAT category] */
+static enum resp_verdict table_list(struct resp_call *call)
+{
+    bool is_filtered = call->count == 5 && resp_is_word(call->args[2], "filterby");
+    bool is_category = is_filtered && resp_is_word(call->args[3], "aclcat");
+    struct slice pattern = is_filtered && !is_category ? call->args[4] : slice_text("*");
+    size_t count = 0, group = is_category ? acl_find_group(call->args[4]) : ACL_GROUPS;
+
+    if (is_category && acl_is_unsupported(call->args[4]))
+        return resp_fault(call, PROBLEM_NOT_IMPLEMENTED,
+                          "this category is not supported: see ACL CAT");
+    if (is_category ? group == ACL_GROUPS : is_filtered && resp_is_word(call->args[3], "module"))
+        pattern = SLICE_NONE; /* an unknown category has no commands, and there are no modules */
+    else if (call->count != 2 && !is_category &&
+             (!is_filtered || !resp_is_word(call->args[3], "pattern")))
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "syntax error");
+    for (size_t i = 0; i < RESP_COMMAND_COUNT; i++)
+        if (group == ACL_GROUPS || acl_is_in(&RESP_COMMANDS[i], group))
+            count += table_list_one(NULL, &RESP_COMMANDS[i], pattern);
+    resp_put_count(call->out, count);
+    for (size_t i = 0; i < RESP_COMMAND_COUNT; i++)
+        if (group == ACL_GROUPS || acl_is_in(&RESP_COMMANDS[i], group))
+            (void)table_list_one(call->out, &RESP_COMMANDS[i], pattern);
+    return RESP_DONE;
+}
+
+RESP_RENDER(resp_commands)
+{
+    (void)result;
+    if (call->count == 1 || resp_is_word(call->args[1], "info"))
+        table_infos(call);
+    else if (resp_is_word(call->args[1], "list"))
+        return table_list(call);
+    else if (resp_is_word(call->args[1], "getkeys") && call->count > 2)
+        return table_get_keys(call);
+    else if (resp_is_word(call->args[1], "count"))
+        resp_put_number(call->out, RESP_COMMAND_COUNT);
+    else if (resp_is_word(call->args[1], "docs"))
+        table_docs(call);
+    else
+        return resp_no_word(call);
+    return RESP_DONE;
+}
+
+/* --- ACL. Users are API tokens: a client is the user `default`, with the rights of its token. */
+
 /* CAT [category] */
 static enum resp_verdict acl_categories(struct resp_call *call)
 {
     const struct resp_command *command;
-    size_t group = 0, count = 0;
+    size_t group, count = 0;
     char name[64];
 
     if (call->count == 2) {
@@ -412,8 +437,7 @@ static enum resp_verdict acl_categories(struct resp_call *call)
             resp_put_text(call->out, acl_groups[i].word);
         return RESP_DONE;
     }
-    while (group < ACL_GROUPS && !resp_is_word(call->args[2], acl_groups[group].word))
-        group++;
+    group = acl_find_group(call->args[2]);
     edge_text_copy(name, sizeof name, call->args[2]);
     if (group == ACL_GROUPS)
         return resp_fault(call, PROBLEM_BAD_REQUEST, "Unknown category '", name, "'");

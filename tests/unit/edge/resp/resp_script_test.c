@@ -186,7 +186,8 @@ TEST(test_what_is_refused)
         {"EVAL return~1 x", "-ERR value is not an integer"},
         {"EVAL return~redis.call('nothing') 0", "-ERR "},
         {"EVAL_RO return~redis.call('set','k','v') 0", "-ERR "},
-        {"SCRIPT KILL", "-ERR unknown subcommand"},
+        {"SCRIPT KILL", "-NOTBUSY"},
+        {"SCRIPT DEBUG", "-ERR unknown subcommand"},
         {"SCRIPT FLUSH NOW", "-ERR SCRIPT FLUSH only support SYNC|ASYNC option\r\n"},
         {"SCRIPT LOAD no~lua", "-ERR Error compiling script (new function): user_script:1: "},
     };

@@ -142,7 +142,12 @@ TEST(test_cluster_clients_see_one_shard_of_the_live_peers)
     assert_string_equal(ask(&client, "CLUSTER KEYSLOT a{123456789}b"), ":12739\r\n"); /* 0x31C3 */
     assert_string_equal(ask(&client, "COMMAND GETKEYS ZUNIONSTORE to 1 from WEIGHTS 2"),
                         "*2\r\n$2\r\nto\r\n$4\r\nfrom\r\n");
-    assert_has(ask(&client, "COMMAND GETKEYS EVAL x 2 a"), "-ERR Invalid arguments");
+    assert_has(ask(&client, "COMMAND GETKEYS ZUNION 2 a"), "-ERR Invalid arguments");
+    assert_string_equal(ask(&client, "COMMAND GETKEYS EVAL x 2 a"), "*0\r\n");
+    assert_has(ask(&client, "COMMAND LIST FILTERBY ACLCAT scripting"), "script|kill");
+    assert_null(strstr(ask(&client, "COMMAND LIST FILTERBY ACLCAT scripting"), "\nset\r"));
+    assert_string_equal(ask(&client, "COMMAND LIST FILTERBY ACLCAT none"), "*0\r\n");
+    assert_has(ask(&client, "COMMAND LIST FILTERBY ACLCAT slow"), "-ERR this category");
     assert_has(ask(&client, "COMMAND GETKEYS XGROUP HELP"), "-ERR Invalid arguments");
     client_close(&client);
 }
