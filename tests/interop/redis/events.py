@@ -10,7 +10,7 @@ import random
 import sys
 
 from commands import GROUPS, Command, Source
-from replies import OTHER, command_shown, compare
+from replies import KNOWN, command_shown, compare
 from resp import Connection, RedisServer
 from same import KEYS, known_commands, renamed
 
@@ -67,7 +67,7 @@ def run_session(servers: list[Server], commands: list[Command], form: int) -> bo
     done, has_diverged = 0, False
     while done < len(sent) and not has_diverged:
         redis, peer = [server.run(sent[done]) for server in servers]
-        has_diverged = redis != b"QUEUED" and compare(sent[done], redis, peer) == OTHER
+        has_diverged = redis != b"QUEUED" and compare(sent[done], redis, peer) >= KNOWN
         done += 1
     if form == 2 and done < len(sent):
         for server in servers:

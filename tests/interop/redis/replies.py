@@ -5,7 +5,8 @@ from collections.abc import Callable
 
 from resp import Failure, Pairs, Status, Unordered
 
-SAME, WORDS, OTHER = range(3)  # WORDS: both refused for the same kind of reason, in other words
+# WORDS: both refused for the same kind of reason, in other words. KNOWN: see is_known().
+SAME, WORDS, KNOWN, OTHER = range(4)
 
 TIMES = "TTL PTTL EXPIRETIME PEXPIRETIME"
 ANY_ORDER = "KEYS SMEMBERS SINTER SUNION SDIFF HKEYS HVALS COMMAND"
@@ -15,6 +16,7 @@ SCANS_PAIRS = "HSCAN ZSCAN"
 CHANCE = "SPOP SRANDMEMBER HRANDFIELD ZRANDMEMBER RANDOMKEY TIME DUMP MEMORY"
 FLOATS = "INCRBYFLOAT HINCRBYFLOAT GEODIST GEOPOS GEOSEARCH"
 ESTIMATES = "PFCOUNT"
+ARGUMENT_ERRORS = (b"ERR syntax error", b"ERR value is not an integer", b"ERR invalid expire time")
 # What of XINFO depends on the clock or on how the server keeps streams.
 OWN_FIELDS = {b"radix-tree-keys", b"radix-tree-nodes", b"idle", b"inactive", b"active-time"}
 
@@ -50,6 +52,10 @@ def page(inner: Callable[[object], object]) -> Callable[[object], object]:
 
 def shape(value: object) -> object:
     return [shape(item) for item in value] if isinstance(value, list) else type(value).__name__
+
+
+def length(value: object) -> object:
+    return len(value) if isinstance(value, list) else shape(value)
 
 
 def up_to_zero(value: object) -> object:
@@ -104,9 +110,25 @@ def kinds_match(left: object, right: object) -> bool:
     return type(left) is type(right)
 
 
-def compare(command: list[bytes], redis: object, peer: object) -> int:
-    """SAME, WORDS or OTHER."""
+def is_known(command: list[bytes], redis: object, peer: object) -> bool:
+    """Whether the peer follows Valkey 9 instead of Redis 7.0, or has reached a documented limit."""
     name = command[0].decode().upper()
+    ours, theirs = [bytes(r) if isinstance(r, Failure) else b"" for r in (peer, redis)]
+    if name == "BITCOUNT" and len(command) == 3 and theirs == b"ERR syntax error":
+        return isinstance(peer, int)  # the end of the range is optional
+    if name in ("BITCOUNT", "BITPOS", "GETEX"):  # the arguments are checked before the key
+        is_about_key = redis in (None, 0, -1) or theirs.startswith(b"WRONGTYPE")
+        return is_about_key and ours.startswith(ARGUMENT_ERRORS)
+    if name in ("ZRANK", "ZREVRANK"):  # a third argument may be WITHSCORE
+        return len(command) > 3 and theirs.startswith(b"ERR wrong number") and peer == b"QUEUED"
+    return name.endswith("INCRBYFLOAT") and not theirs and ours.endswith(b"at most 10^20")
+
+
+def compare(command: list[bytes], redis: object, peer: object) -> int:
+    """SAME, WORDS, KNOWN or OTHER."""
+    name = command[0].decode().upper()
+    if is_known(command, redis, peer):
+        return KNOWN
     if isinstance(redis, Failure) and isinstance(peer, Failure):
         if redis == peer:
             return SAME
@@ -120,14 +142,16 @@ def compare(command: list[bytes], redis: object, peer: object) -> int:
         return SAME if type(redis) is type(peer) else OTHER
     rule = RULES.get(name, lambda value: value)
     if name.startswith("SORT") and b"BY" in command and b"ALPHA" in command:
-        rule = shape  # Redis leaves elements of equal weights as they lie
+        # Elements of equal weights may come in any order, and GET finds nil for some of them.
+        rule = length if b"GET" in command else shape
     elif name.startswith("SORT") and b"nosort" in command:
         rule = in_order  # sets have none
     elif name.startswith("SORT") and b"ALPHA" in command:
         rule = up_to_zero
     if name.startswith("Z"):
         rule = RULES.get(name, plain)
-    is_same = rule(redis) == rule(peer) and (name in CHANCE.split() or kinds_match(redis, peer))
+    is_loose = name in CHANCE.split() or rule is length
+    is_same = rule(redis) == rule(peer) and (is_loose or kinds_match(redis, peer))
     return SAME if is_same else OTHER
 
 

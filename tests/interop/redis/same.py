@@ -3,7 +3,7 @@
 
 The shortest lists of commands that show a difference come first. Writes only keys that begin with
 `same:`, and removes them. Without --redis it starts a server of its own. Exits 1 if more than the
-words of errors differ.
+words of errors differ, apart from the known differences of replies.is_known().
 """
 
 import argparse
@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 
 from commands import GROUPS, Command, Source, names_of
 from replies import (
+    KNOWN,
     OTHER,
     SAME,
     WORDS,
@@ -42,7 +43,8 @@ class Difference:
 
     def kind(self) -> tuple[str, ...]:
         """What differences of one cause have in common."""
-        return (self.commands[-1][0].decode(), kind_of(self.redis), kind_of(self.peer))
+        name = self.commands[-1][0].decode()
+        return (name, kind_of(self.redis), kind_of(self.peer), str(self.grade))
 
 
 def kind_of(reply: object) -> str:
@@ -81,7 +83,7 @@ class Session:
         has_lost = command[0] in CHANCE_THAT_TAKES and type(redis) is not Failure
         has_lost |= has_rounded(command, redis, peer)
         has_lost |= command[0] == b"EXEC" and redis != peer
-        return grade != OTHER and not has_lost and self.done < len(self.commands)
+        return grade < KNOWN and not has_lost and self.done < len(self.commands)
 
 
 def renamed(reply: object, old: bytes, new: bytes) -> object:
@@ -210,12 +212,14 @@ def report(found: list[tuple[Difference, int]], missing: set[str]) -> None:
             for command in difference.commands:
                 print(f"  > {command_shown(command)}")
             print(f"  redis  {shown(difference.redis)}\n  peer   {shown(difference.peer)}")
-    words = [(d, times) for d, times in found if d.grade == WORDS]
-    if words:
-        print("\nOnly the words of these errors differ:")
-    for difference, times in words:
-        print(f"  {command_shown(difference.commands[-1])}   ({times} times)")
-        print(f"      redis  {shown(difference.redis)}\n      peer   {shown(difference.peer)}")
+    titles = {WORDS: "Only the words of these errors differ", KNOWN: "These differences are known"}
+    for grade, title in titles.items():
+        some = [(d, times) for d, times in found if d.grade == grade]
+        if some:
+            print(f"\n{title}:")
+        for difference, times in some:
+            print(f"  {command_shown(difference.commands[-1])}   ({times} times)")
+            print(f"      redis  {shown(difference.redis)}\n      peer   {shown(difference.peer)}")
     if missing:
         print(f"\nThe peer does not have: {' '.join(sorted(missing))}")
 
