@@ -182,6 +182,6 @@ TEST(test_the_limit_of_namespaces_is_named)
     open_new(&client);
     assert_true(redis_ask(&client, "SELECT 9"));
     redis_reply(&client, &(struct result){.kind = OP_SPACE_PUT, .status = STATUS_FULL});
-    assert_has(client_take(&client), "-ERR the database cannot be created: at most 256");
+    assert_has(client_take(&client), "-ERR the database cannot be created: at most 5000");
     client_close(&client);
 }
