@@ -606,9 +606,6 @@ bool resp_is_early(struct resp_call *call);
 /* resp_select_in_script answers SELECT in a script, and sets whether the script has left the
  * client's database. */
 enum resp_verdict resp_select_in_script(struct resp_call *call, bool *is_elsewhere);
-/* resp_replicas_in_script answers WAIT or WAITAOF in a script or transaction, whose writes have not
- * reached any replica yet. */
-enum resp_verdict resp_replicas_in_script(struct resp_call *call);
 
 /* --- resp_multi.c */
 /* resp_is_in_multi tells whether a command belongs into the transaction that has begun; resp_queue
@@ -861,8 +858,8 @@ const char *resp_type_text(unsigned type);
 bool resp_is_redirected(struct resp_call *call, uint32_t key);
 
 /* resp_around.c */
-resp_builder resp_any_build, resp_memory_build, resp_replicas_build, resp_transfer;
-resp_renderer resp_any, resp_memory, resp_replicas, resp_transferred, resp_apart;
+resp_builder resp_any_build, resp_memory_build, resp_transfer;
+resp_renderer resp_any, resp_memory, resp_transferred, resp_apart;
 /* resp_clients.c */
 resp_builder resp_client_build;
 resp_renderer resp_client;
@@ -908,7 +905,11 @@ resp_builder resp_select_build;
 resp_renderer resp_select;
 /* resp_self.c */
 resp_renderer resp_ping, resp_echo, resp_quit, resp_auth, resp_hello, resp_no_effect, resp_time;
-resp_renderer resp_readonly;
+resp_renderer resp_readonly, resp_replicas;
+resp_builder resp_replicas_build;
+/* resp_replicas_in_script answers WAIT or WAITAOF in a script or transaction, whose writes have not
+ * reached any replica yet. */
+enum resp_verdict resp_replicas_in_script(struct resp_call *call);
 /* resp_slow.c */
 resp_renderer resp_slowlog, resp_latency, resp_monitor;
 /* resp_stream.c */

@@ -132,57 +132,6 @@ RESP_RENDER(resp_memory)
     return RESP_DONE;
 }
 
-/* --- WAIT replicas ms returns at once, with the number of replicas that every acknowledged write
- * has reached. One of them counts as the master. They all have it on disk, so WAITAOF local
- * replicas ms returns the same number, after a 1 for that master. */
-
-static bool replicas_check(struct resp_call *call)
-{
-    int64_t number;
-
-    for (uint32_t i = 1; i < call->count; i++) {
-        if (!resp_number(call, call->args[i], &number))
-            return false;
-        if (call->command->arity == 4 && (number < 0 || (i == 1 && number > 1)))
-            return edge_refuse(call->fault, PROBLEM_BAD_REQUEST, "value is out of range");
-    }
-    return true;
-}
-
-enum resp_verdict resp_replicas_in_script(struct resp_call *call)
-{
-    if (!replicas_check(call))
-        return RESP_FAULT;
-    edge_put_text(call->out, call->command->arity == 4 ? "*2\r\n:0\r\n:0\r\n" : ":0\r\n");
-    return RESP_DONE;
-}
-
-RESP_BUILD(resp_replicas_build)
-{
-    if (!replicas_check(call))
-        return RESP_FAULT;
-    call->op->kind = OP_SPACE_GET;
-    if (call->slot->resp.step > 0) /* nothing is set for its own */
-        call->op->ns = slice_text("_default");
-    return RESP_OP;
-}
-
-RESP_RENDER(resp_replicas)
-{
-    const struct space_settings *space;
-    bool is_single;
-
-    if (result->status == STATUS_MISSING && call->slot->resp.step == 0)
-        return RESP_OP;
-    if (result->status != STATUS_OK || result->spaces.count == 0)
-        return resp_refused(call, result);
-    space = &result->spaces.items[0].full;
-    is_single = space->consistency == CONSISTENCY_ONE && space->conflict != CONFLICT_STRONG;
-    if (call->command->arity == 4)
-        EDGE_PUT(call->out, "*2\r\n:1\r\n");
-    return resp_reply_number(call, is_single ? 0 : space->replicas / 2);
-}
-
 /* --- MOVE key db, and COPY key target DB db. The first op reads the value and its revision. The
  * second is a transaction that restores it in the other namespace if that revision still holds. The
  * slot's text carries it from one step to the next. COPY within a database is a program. */
