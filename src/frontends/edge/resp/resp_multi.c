@@ -14,6 +14,7 @@
  *
  * OK is also what tells clients that wait for each answer that they must send EXEC or DISCARD;
  * after an error they would not, and lend the connection to somebody else. */
+#include "redis.h"
 #include "resp.h"
 
 /* --- commands that wait */
@@ -103,6 +104,18 @@ RESP_BUILD(resp_watch)
     return call->slot->resp.step == 0 ? RESP_OP : resp_watch_mark(call);
 }
 
+/* Neither the expiry of a key nor that of a hash field changes the revision at once. */
+static void watch_note_expiry(struct resp_call *call, const struct result_value *value)
+{
+    uint64_t field_ms = value->type == TYPE_REDIS ? redis_next_expiry(value->body) : 0;
+    uint64_t *first_ms = &call->resp->watch_expiry_ms;
+
+    if (value->expires_ms > 0 && value->expires_ms < *first_ms)
+        *first_ms = value->expires_ms;
+    if (field_ms > call->conn->edge->wall_ms && field_ms < *first_ms)
+        *first_ms = field_ms;
+}
+
 RESP_RENDER(resp_watched)
 {
     struct slice name;
@@ -115,10 +128,8 @@ RESP_RENDER(resp_watched)
                                                        "the key could not be watched: try again");
     if (!call->resp->queue)
         call->resp->watch_expiry_ms = UINT64_MAX;
-    if (call->slot->resp.step == 0 && result->status == STATUS_OK && result->value_count > 0 &&
-        result->values[0].expires_ms > 0 &&
-        result->values[0].expires_ms < call->resp->watch_expiry_ms)
-        call->resp->watch_expiry_ms = result->values[0].expires_ms;
+    if (call->slot->resp.step == 0 && result->status == STATUS_OK && result->value_count > 0)
+        watch_note_expiry(call, result->values);
     resp_args(call);
     return resp_key_name(call, call->part[0], &name) &&
                    resp_queue_watch(call, name, result->revision)

@@ -292,9 +292,8 @@ TEST(test_watchers_of_an_absent_key_share_its_tombstone)
 }
 
 /* Expiry does not change the revision until the key is written again. */
-TEST(test_EXEC_aborts_if_a_watched_key_has_expired)
+static void exec_aborts_after_10_ms(struct result_value value)
 {
-    const struct result_value value = {.type = TYPE_VALUE, .expires_ms = CLIENT_WALL_MS + 10};
     struct client client;
 
     redis_open_strong(&client);
@@ -305,6 +304,17 @@ TEST(test_EXEC_aborts_if_a_watched_key_has_expired)
     assert_false(redis_ask_all(&client, "MULTI;GET other;EXEC"));
     redis_hears(&client, "+OK\r\n+OK\r\n+QUEUED\r\n*-1\r\n");
     client_close(&client);
+}
+
+TEST(test_EXEC_aborts_if_a_watched_key_or_one_of_its_fields_has_expired)
+{
+    uint8_t hash[16] = {7}; /* a hash with expiring fields, and then its next expiry */
+
+    bytes_store_u64(hash + 1, CLIENT_WALL_MS + 10);
+    exec_aborts_after_10_ms(
+        (struct result_value){.type = TYPE_VALUE, .expires_ms = CLIENT_WALL_MS + 10});
+    exec_aborts_after_10_ms(
+        (struct result_value){.type = TYPE_REDIS, .body = slice_of(hash, sizeof hash)});
 }
 
 static bool is_full(void *context, struct slice ns)
