@@ -167,6 +167,14 @@ static const struct cli_column app_columns[] = {
     {"INSTANCES", "instances", true}, {"HEALTHY", "healthy", true}, {"TOKENS", "token_count", true},
     {"HOSTS", "hosts", false}};
 
+static void app_warn_if_truncated(const json_t *app)
+{
+    if (cli_is_true(app, "truncated"))
+        fputs("note: a peer has more namespaces than it can count, so keys and bytes may be too "
+              "low\n",
+              stderr);
+}
+
 int cli_app_list(struct cli *cli)
 {
     json_auto_t *json = NULL;
@@ -176,6 +184,7 @@ int cli_app_list(struct cli *cli)
 
     json_array_foreach (json_object_get(json, "apps"), at, app)
         app_summarize(app);
+    app_warn_if_truncated(json_array_get(json_object_get(json, "apps"), 0));
     return json ? cli_list(json_object_get(json, "apps"), COLUMNS(app_columns),
                            "there are no applications; create one with `gossamer app add shop`")
                 : code;
@@ -199,6 +208,7 @@ int cli_app_show(struct cli *cli)
     if (!app)
         return code;
     app_summarize(app);
+    app_warn_if_truncated(app);
     rows = json_pack("[O]", app);
     (void)cli_table(rows, COLUMNS(app_columns));
     putchar('\n');

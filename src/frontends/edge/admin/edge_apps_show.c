@@ -147,7 +147,8 @@ static json_t *apps_json(const struct edge *edge, struct slice name, const struc
                      {"bytes", edge_json_number(bytes)}, {"namespaces", spaces},
                      {"tokens", apps_tokens(edge, name)}, {"routes", apps_routes(catalog, name)},
                      {"instances", json_integer(load.instances)},
-                     {"healthy", json_integer(load.healthy)});
+                     {"healthy", json_integer(load.healthy)},
+                     {"truncated", json_boolean(result->spaces.is_partial)});
 }
 
 /* Returns the smallest name after `last` that a token or a namespace suggests, or none. */
