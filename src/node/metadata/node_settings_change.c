@@ -143,7 +143,10 @@ static void space_end(struct node *node, struct node_task *task, enum status sto
 {
     enum status status = space_saved(node, &task->op, stored);
 
-    if (SETTINGS(task)->is_deleting && space_discard_history(node, task->op.ns))
+    /* Once the lock is lost, the history may be that of a new namespace with the same name. */
+    if (SETTINGS(task)->is_deleting &&
+        (!task->op.lock || node_nslock_is_held(node, task->op.lock)) &&
+        space_discard_history(node, task->op.ns))
         SETTINGS(task)->is_deleting = false;
     if (status == STATUS_OK && !task->op.space.is_dry_run &&
         (status = space_confirm(node, &task->op)) == STATUS_INCOMPLETE) {

@@ -225,6 +225,35 @@ TEST(test_a_failed_deletion_leaves_the_history_and_the_object_lock)
     assert_in_range(deleted, 1, 23);
 }
 
+/* The peer that deletes a bucket is paused at each step in turn. */
+TEST(test_a_paused_deletion_leaves_the_history_of_the_next_bucket)
+{
+    const struct op create = {
+        .kind = OP_SPACE_PUT,
+        .ns = slice_text("again"),
+        .space = {.settings = strong, .has_history = true, .history_ms = HISTORY_FOREVER_MS}};
+    const struct op delete = {.kind = OP_SPACE_DELETE, .ns = create.ns, .space.has_history = true};
+    struct op put = net_op(OP_PUT, "k", "v");
+
+    put.ns = create.ns;
+    for (unsigned run = 0; run < 24; run++) {
+        struct net *net = net_formed(3, 3);
+
+        assert_int_equal(net_do(net, 1, &create)->status, STATUS_OK);
+        net->bytes_per_ms = 1u << 20;
+        (void)net_ask(net, 0, &delete);
+        net_run(net, run);
+        net->peers[0].sleeps_until = net->now + INSTANT_S(30);
+        net_run(net, 20000);
+        assert_int_equal(net_do(net, 1, &create)->status, STATUS_OK);
+        assert_int_equal(net_do(net, 1, &put)->status, STATUS_OK); /* a late deletion must fail */
+        net_run(net, 30000);
+        for (unsigned i = 0; i < 3; i++)
+            assert_true(node_history_is_set(net->peers[i].node, create.ns));
+        net_delete(net);
+    }
+}
+
 static struct op space_patch(const char *ns, struct space_settings settings)
 {
     return (struct op){.kind = OP_SPACE_PUT,
