@@ -19,6 +19,7 @@ struct restore {
     struct cli_seeded seeded;
     struct cli_listeners listeners;
     bool has_listeners; /* they have been opened */
+    unsigned rules;     /* policies and lifecycle configurations in the archive */
     json_t *kept_keys;
     json_t *metadata; /* the lists of the METADATA blocks */
     json_t *locked;   /* the cluster's buckets with Object Lock; true: rows were left out */
@@ -110,12 +111,12 @@ static void restore_survey(void *context, enum archive_kind kind, struct slice b
         cli_seeded_note(&restore->seeded, row, &object);
         if (restore->flow.is_replacing)
             restore_warn_of_versioning(&row, &object);
-        if (file_key_is_rules(row.name) && !crdt_object_is_dead(&object, 0))
+        if (file_key_is_rules(row.name) && !crdt_object_is_dead(&object, 0) &&
+            restore->rules++ == 0)
             fprintf(stderr,
-                    "warning: the backup has the %s of the bucket \"%.*s\"; --data-only leaves "
-                    "that out\n",
-                    slice_equal(row.name, slice_text(FILE_POLICY_KEY)) ? "public access"
-                                                                       : "lifecycle rules",
+                    "warning: the backup has settings for public access or lifecycle rules, first "
+                    "in the "
+                    "bucket \"%.*s\"; --data-only leaves them out\n",
                     (int)row.ns.size, (const char *)row.ns.data);
     }
 }
