@@ -99,8 +99,9 @@ def test_a_deletion_that_began_before_the_lock_erases_nothing(c):
         stream.sendall(f"POST {link.path}?{link.query} HTTP/1.1\r\nHost: {link.netloc}\r\n"
                        f"Content-Length: {len(body)}\r\nExpect: 100-continue\r\n\r\n".encode())
         assert stream.recv(99).startswith(b"HTTP/1.1 100")
-        c.s3.put_object_lock_configuration(
-            Bucket="late", ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
+        lock = {"Bucket": "late", "ObjectLockConfiguration": {"ObjectLockEnabled": "Enabled"}}
+        refused("AccessDenied", c.s3.put_object_lock_configuration, **lock)
+        c.client("strong", privileged=True).put_object_lock_configuration(**lock)
         c.s3.put_object_legal_hold(**at, LegalHold={"Status": "ON"})
         stream.sendall(body)
         response = HTTPResponse(stream)

@@ -250,7 +250,10 @@ bool s3_put_default(struct s3_request *request)
         return false;
     if (request->versioning.state != VERSIONING_ENABLED)
         return s3_fail(request, S3_InvalidBucketState, "Object Lock needs versioning; enable it");
-    return s3_lock_enable(request, s3_put_setting);
+    /* The lock would freeze any data of other APIs in this namespace for good. */
+    return s3_is_locked(request) || request->access.is_privileged
+               ? s3_lock_enable(request, s3_put_setting)
+               : lock_needs_privilege(request);
 }
 
 static bool lock_default_shown(struct s3_request *request)
