@@ -819,7 +819,7 @@ def test_delete_bucket_spares_the_namespaces_of_redis_and_consul(c):
                           aws_access_key_id="all", aws_secret_access_key=SECRET)
         for name in "redis", "db7", "consul-kv":
             s3.create_bucket(Bucket=name)
-            assert "Redis or Consul" in refused("AccessDenied", s3.delete_bucket, Bucket=name)
+            assert "etcd or Consul" in refused("AccessDenied", s3.delete_bucket, Bucket=name)
         s3.create_bucket(Bucket="db16")
         s3.delete_bucket(Bucket="db16")
 
