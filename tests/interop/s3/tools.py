@@ -101,6 +101,15 @@ def prepare(folder, port):
             "RCLONE_CONFIG_R_ENDPOINT": f"http://{host}"}
 
 
+def stored_bytes(folder):
+    """Large bodies are not in the write-ahead log, so this counts all files of a running peer."""
+    total = 0
+    for path in folder.rglob("*"):
+        with contextlib.suppress(FileNotFoundError):
+            total += path.stat().st_size
+    return total
+
+
 def run(name, folder, stack):
     port = free_port()
     env = prepare(folder, port)
@@ -114,8 +123,8 @@ def run(name, folder, stack):
         with (folder / "output").open("wb") as output, subprocess.Popen(
                 command, shell=True, cwd=folder, env=env, stdout=output, stderr=output) as process:
             if i == 1 and name in PROGRAMS:
-                wait_until("the upload has begun", lambda: process.poll() is not None or sum(
-                    path.stat().st_size for path in (folder / "peer-3").rglob("*.log")) > 4 * MIB)
+                wait_until("the upload has begun", lambda: process.poll() is not None
+                           or stored_bytes(folder / "peer-3") > 4 * MIB)
                 assert process.poll() is None, f"{command} ended before the faults"
                 others[1].process.kill()
                 others.append(stack.enter_context(daemon(folder, "peer-4", seed)))
