@@ -847,7 +847,8 @@ def test_a_redis_copy_skips_a_large_file_and_its_chunks(c):
     c.api("/v1/files/copied/small", "PUT", b"text")
     done = c.tool("redis", "copy", *(f"redis://127.0.0.1:{c.redis}/{ns}"
                                      for ns in ("copied", "copied-to")), code=8)
-    assert [item["key"] for item in c.keys("copied-to")] == ["small"]
+    keys = [item["key"] for item in c.keys("copied-to")]
+    assert keys == ["small"], (keys, done)
     assert b"large" in done.stderr
 
 

@@ -45,7 +45,7 @@ static int server_log_in(struct copy_server *server, CURLU *url)
 
 static int server_select(struct copy_server *server, const char *name)
 {
-    char why[COPY_WHY_SIZE], *end;
+    char why[COPY_WHY_SIZE] = "", *end;
     unsigned tries = 0;
 
     server->database = strtol(name, &end, 10);
@@ -228,7 +228,7 @@ static int copy_between(const struct cli *cli, struct copy_server *from, struct 
 {
     struct copy copy = {.old = &from->link, .new = &to->link, .left = json_array()};
     const struct copy_server *gone;
-    char why[COPY_WHY_SIZE];
+    char why[COPY_WHY_SIZE] = "";
     struct cli_bar bar;
     int code;
 
