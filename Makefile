@@ -27,7 +27,7 @@ BUILD ?= build
 SAN ?= $(if $(BRIEF),0,1)
 ASAN_CC ?= clang
 PREFIX ?= /usr/local
-VERSION := 0.2.0
+VERSION := 0.3.0
 JOBS ?= $(shell nproc)
 ifeq ($(origin CC),default)
 CC := gcc
