@@ -4,7 +4,7 @@
  *   state u8 | versioned_ms u64, or 0 for the time of this value | [is_operators u8]
  *
  * That time comes from the same clock as the times of the files. A history is the operator's
- * unless enabling versioning has turned it on, and it is still unlimited. */
+ * unless enabling versioning has turned it on, and the operator has not set it since. */
 #include "files_impl.h"
 
 static bool versioning_read_key(struct file_versioning *versioning, flow_step *step)

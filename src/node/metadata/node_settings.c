@@ -109,12 +109,26 @@ bool node_space_changes_policy(const struct node *node, const struct op *op)
     return node_space_sets_history(op) && space_will_keep_history(node, op);
 }
 
+/* Returns how long the history is kept after a PUT. If the operator changes a history to `forever`,
+ * it gets a millisecond more than the one that S3 versioning sets, which access keys may erase. */
+static uint64_t space_keep_ms(const struct node *node, const struct op *op)
+{
+    const struct history_policy *policy = node_policy(node, op->ns);
+    const struct op_space *space = &op->space;
+    uint64_t before = policy ? policy->keep_ms : 0;
+
+    if (!space->has_history || (space->is_history_default && before > 0) ||
+        (space->locks_objects && before >= HISTORY_FOREVER_MS))
+        return before;
+    return space->history_ms + (space->history_ms == HISTORY_FOREVER_MS && policy &&
+                                !space->is_history_default &&
+                                node_space_is_there(place_spaces_find(node->spaces, op->ns)));
+}
+
 static enum status space_store_history(struct node *node, const struct op *op)
 {
     const struct history_policy *policy = node_policy(node, op->ns);
-    bool is_new = op->space.has_history &&
-                  !(op->space.is_history_default && node_history_is_set(node, op->ns));
-    uint64_t keep_ms = is_new ? op->space.history_ms : policy ? policy->keep_ms : 0;
+    uint64_t keep_ms = space_keep_ms(node, op);
     uint64_t bytes = op->space.has_history_bytes ? op->space.history_bytes
                      : policy                    ? policy->bytes_max
                                                  : 0;
