@@ -148,19 +148,21 @@ static bool expire_object(struct file_expire *expire)
 
 /* --- the versions of a key. `index` counts down to the current one. */
 
-/* A version has been noncurrent since the next one was written. */
+/* A version has been noncurrent since the next one was written. If the current value is not a
+ * version, for example because it has expired, that value counts as the next one. */
 static bool expire_version_is_due(const struct file_expire *expire, const struct slice *tags)
 {
-    const struct file_entry *entry = file_entries(&expire->entries) + expire->index, *next = entry;
+    const struct file_entry *current = file_entries(&expire->entries);
+    const struct file_entry *entry = current + expire->index, *next = entry;
 
-    while (expire->index > 0 && !(--next)->is_shown)
+    while (next > current && !(--next)->is_shown)
         ;
     return expire_is_due(
         expire,
         &(struct file_subject){.kind = expire->index > 0 ? SUBJECT_NONCURRENT : SUBJECT_LONE_MARKER,
                                .since_ms = expire_time_of(expire, &next->info),
                                .size = entry->is_marker ? 0 : entry->info.size,
-                               .newer = expire->newer - 1,
+                               .newer = expire->newer - current->is_shown,
                                .tags = entry->is_marker ? &SLICE_NONE : tags});
 }
 
@@ -200,7 +202,7 @@ static bool expire_next_version(struct file_expire *expire)
         const struct file_entry *entry = file_entries(&expire->entries) + --expire->index;
 
         expire->newer -= entry->is_shown;
-        if (expire->index == 0 && !entry->is_marker)
+        if (expire->index == 0 && entry->is_shown && !entry->is_marker)
             return expire_may_end(expire, &entry->info, NULL) ? expire_object(expire)
                                                               : expire_next_key(expire);
         if (!entry->is_shown || (expire->index == 0 && expire->remaining > 1) ||
@@ -214,7 +216,6 @@ static bool expire_next_version(struct file_expire *expire)
     return expire_next_key(expire);
 }
 
-/* If the newest entry is not a version, it is unknown since when the others are noncurrent. */
 static bool expire_history_read(struct flow *flow, const struct result *result)
 {
     struct file_expire *expire = (struct file_expire *)flow;
@@ -230,9 +231,7 @@ static bool expire_history_read(struct flow *flow, const struct result *result)
     for (size_t i = 0; i < expire->index; i++)
         expire->newer += file_entries(&expire->entries)[i].is_shown;
     expire->remaining = expire->newer;
-    return expire->index > 0 && file_entries(&expire->entries)->is_shown
-               ? expire_next_version(expire)
-               : expire_next_key(expire);
+    return expire_next_version(expire);
 }
 
 /* --- the keys with a prefix */
