@@ -3,6 +3,7 @@
  * Reading or deleting a strong key may take a Paxos round, and a round writes. So a version may use
  * the disk's reserve unless a change in it makes the value larger. Such changes are refused before
  * they are proposed when too few replicas have space for them. */
+#include "files.h"
 #include "node_strong_impl.h"
 #include "quota/node_quota.h"
 #include "table.h"
@@ -92,15 +93,17 @@ enum status node_strong_admits(struct node *node, struct node_task *task,
 {
     const struct node_task *round = node_strong_round(node, task);
     bool adds_data = space_adds_data(node, before, after) && !space_is_exempt(&task->op);
+    /* A full bucket can still be made private, and get the rules that empty it. */
+    bool is_setting = file_key_is_setting(task->op.key);
     bool is_retained = node_history_is_set(node, task->op.ns) && !node_op_is_purge(&task->op) &&
-                       !crdt_object_is_dead(before, 0);
+                       !is_setting && !crdt_object_is_dead(before, 0);
     enum status status = STATUS_OK;
 
     if ((round && round->round.is_read_only) ||
         ((adds_data || is_retained) && node_strong_lacks_space(node, task)))
         return STATUS_NO_SPACE;
     /* Removing an element of a large collection makes its root longer. That is not growth. */
-    if (node_has_quotas(node))
+    if (node_has_quotas(node) && !is_setting)
         status =
             node_quota_admits(node, task, after, adds_data ? node_quota_data(before) : UINT64_MAX,
                               adds_data ? space_chunked_growth(node, before, after) : 0);
