@@ -422,6 +422,8 @@ struct file_versioning {
 
 /* file_versioning_start reads or sets the state. Enabling turns the history on, unless it is. */
 void file_versioning_start(struct file_versioning *versioning);
+/* file_version_resolve gives a value without a stored id the null id, or one from its revision. */
+void file_version_resolve(struct file_info *info, uint64_t versioned_ms);
 /* file_version_make returns the version of the next write or delete in that bucket. */
 struct file_version file_version_make(const struct file_versioning *versioning, uint64_t wall_ms,
                                       struct prng *prng);

@@ -125,6 +125,36 @@ bool s3_lock_describe(struct s3_request *request, s3_stage *then)
                : then(request);
 }
 
+static void lock_keep_attributes(void *context, struct slice attributes, struct buffer *out)
+{
+    (void)context;
+    s3_add(out, attributes);
+}
+
+static bool lock_pinned(struct s3_request *request)
+{
+    if (request->write.base.outcome != FILE_NO_VERSION)
+        (void)s3_succeeded(request, &request->write.base);
+    return false;
+}
+
+/* A lock belongs to a version id. An object that was written without one derives it from its
+ * revision, which a restore changes. Such an object is therefore written again, with its id. */
+static bool lock_pin_version(struct s3_request *request)
+{
+    struct file_info derived = request->lock.read.info;
+
+    derived.version = (struct file_version){0};
+    file_version_resolve(&derived, request->versioning.base.versioned_ms);
+    if (memcmp(derived.version.id, request->lock.read.info.version.id, FILE_ID_SIZE) != 0)
+        return false;
+    s3_prepare(request, &request->write.base);
+    request->write.edit = lock_keep_attributes;
+    request->write.version = derived.version;
+    file_update(&request->write);
+    return s3_run(request, &request->write.base.flow, lock_pinned);
+}
+
 static bool lock_done(struct s3_request *request)
 {
     const struct file_retention *found = &request->lock.found;
@@ -134,8 +164,10 @@ static bool lock_done(struct s3_request *request)
 
     if (request->lock.read.is_marker && request->version.has_id)
         return s3_fail(request, S3_MethodNotAllowed, "this version is a delete marker");
-    if (!s3_succeeded(request, &request->lock.base) || request->method == EDGE_PUT)
+    if (!s3_succeeded(request, &request->lock.base))
         return false;
+    if (request->method == EDGE_PUT)
+        return lock_pin_version(request);
     if (is_hold ? found->hold == HOLD_UNSET : found->mode == RETENTION_NONE)
         return s3_fail(request, S3_NoSuchObjectLockConfiguration, "the version has no such lock");
     s3_xml_begin(out, is_hold ? "LegalHold" : "Retention");
