@@ -3,6 +3,7 @@
 #include "cli_file.h"
 
 #define ARN "arn:aws:s3:::"
+#define ATTEMPTS_MAX 50u /* each failure means that another client has succeeded */
 
 struct public_policy {
     char path[CLI_URL_MAX];
@@ -45,18 +46,32 @@ static int public_read(const struct cli *cli, struct public_policy *policy)
                         &policy->json, &policy->reply);
 }
 
-static int public_write(const struct cli *cli, struct public_policy *policy, const char *done)
+/* Reads the policy, edits it and writes it, until no other client has changed it meanwhile. `edit`
+ * returns the message for a success, or NULL if the policy lacks what it should remove. */
+static int public_change(const struct cli *cli, const char *(*edit)(struct public_policy *policy))
 {
-    bool is_empty = json_array_size(public_list(policy->json, "Statement")) == 0;
-    const char *etag = policy->reply.etag[0] ? policy->reply.etag : NULL;
+    for (unsigned attempt = 1;; attempt++) {
+        public_auto policy = {0};
+        cli_reply_auto reply = {0};
+        int code = public_read(cli, &policy);
+        const char *done = code == CLI_DONE ? edit(&policy) : NULL;
+        bool is_empty = json_array_size(public_list(policy.json, "Statement")) == 0;
+        struct cli_request request = {.method = is_empty ? "DELETE" : "PUT",
+                                      .path = policy.path,
+                                      .json = is_empty ? NULL : policy.json,
+                                      .if_match = policy.reply.etag[0] ? policy.reply.etag : NULL,
+                                      .is_new = !policy.reply.etag[0],
+                                      .expected = attempt < ATTEMPTS_MAX ? 412 : 0};
 
-    return cli_change(cli,
-                      &(struct cli_request){.method = is_empty ? "DELETE" : "PUT",
-                                            .path = policy->path,
-                                            .json = is_empty ? NULL : policy->json,
-                                            .if_match = etag,
-                                            .is_new = !etag},
-                      done);
+        if (code != CLI_DONE)
+            return code;
+        if (!done)
+            return cli_fail(CLI_NOT_FOUND, "`gossamer s3 public list BUCKET` shows what is public",
+                            "the policy does not name %s", cli->arguments[0]);
+        code = cli_ask_checked(cli, &request, &reply);
+        if (code != CLI_DONE || reply.status != 412)
+            return code == CLI_DONE ? cli_put_done(cli, &reply, done) : code;
+    }
 }
 
 /* Removes a value from a list, and returns whether it was there. */
@@ -94,42 +109,37 @@ static bool public_drop(struct public_policy *policy)
     return is_found;
 }
 
-int cli_s3_public_add(struct cli *cli)
+static const char *public_add(struct public_policy *policy)
 {
-    public_auto policy = {0};
-    int code = public_read(cli, &policy);
     json_auto_t *statement =
         json_pack("{s:s, s:{s:[s]}, s:[s], s:[O]}", "Effect", "Allow", "Principal", "AWS", "*",
-                  "Action", "s3:GetObject", "Resource", policy.resource);
-    json_t *statements = public_list(policy.json, "Statement"), *other;
-    bool is_new = true;
-    size_t at;
+                  "Action", "s3:GetObject", "Resource", policy->resource);
+    json_t *statements = public_list(policy->json, "Statement");
 
-    if (code != CLI_DONE)
-        return code;
-    json_array_foreach (statements, at, other)
-        is_new &= !json_equal(other, statement);
-    if (is_new)
-        (void)json_array_append(statements, statement);
-    return public_write(cli, &policy, "anyone can now read these objects, but not list them");
+    (void)public_remove(statements, statement);
+    (void)json_array_append(statements, statement);
+    return "anyone can now read these objects, but not list them";
+}
+
+static const char *public_end(struct public_policy *policy)
+{
+    if (!policy->prefix[0] ? !policy->reply.etag[0] : !public_drop(policy))
+        return NULL;
+    if (!policy->prefix[0])
+        (void)json_array_clear(public_list(policy->json, "Statement"));
+    return json_array_size(public_list(policy->json, "Statement")) == 0
+               ? "the bucket is private"
+               : "removed; `gossamer s3 public list` shows what is still public";
+}
+
+int cli_s3_public_add(struct cli *cli)
+{
+    return public_change(cli, public_add);
 }
 
 int cli_s3_public_remove(struct cli *cli)
 {
-    public_auto policy = {0};
-    int code = public_read(cli, &policy);
-
-    if (code != CLI_DONE)
-        return code;
-    if (!policy.prefix[0] ? !policy.reply.etag[0] : !public_drop(&policy))
-        return cli_fail(CLI_NOT_FOUND, "`gossamer s3 public list BUCKET` shows what is public",
-                        "the policy does not name %s", cli->arguments[0]);
-    if (!policy.prefix[0])
-        (void)json_array_clear(public_list(policy.json, "Statement"));
-    return public_write(cli, &policy,
-                        json_array_size(public_list(policy.json, "Statement")) == 0
-                            ? "the bucket is private"
-                            : "removed; `gossamer s3 public list` shows what is still public");
+    return public_change(cli, public_end);
 }
 
 int cli_s3_public_list(struct cli *cli)
