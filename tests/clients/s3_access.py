@@ -1,6 +1,7 @@
 """Checks who may use a bucket, and its stored settings, with the cluster of files.py."""
 import hashlib
 import json
+from concurrent.futures import ThreadPoolExecutor
 
 from files import LARGE, fetch, main, refused
 from s3_options import send
@@ -139,15 +140,26 @@ def test_a_public_prefix_allows_only_reading_its_objects(c):
     refused("NoSuchBucketPolicy", c.other.get_bucket_policy, Bucket="site")
 
 
-def test_a_restore_says_that_it_makes_a_bucket_public_again(c):
+def test_a_restore_makes_an_existing_bucket_public_only_with_replace(c):
     c.s3.create_bucket(Bucket="former")
     c.tool("s3", "public", "add", "former")
     c.tool("backup", c.folder / "former", "--ns", "former")
     c.tool("s3", "public", "rm", "former")
-    c.tool("restore", c.folder / "former", "--data-only")
+    assert b"only --replace" in c.tool("restore", c.folder / "former").stderr
+    c.tool("restore", c.folder / "former", "--replace", "--yes", "--data-only")
     assert fetch(url(c, "former/k"))[0] == 403
-    assert b"public access" in c.tool("restore", c.folder / "former").stderr
+    assert b"public access" in c.tool("restore", c.folder / "former", "--replace", "--yes").stderr
     assert fetch(url(c, "former/k"))[0] == 404
+    c.s3.delete_bucket(Bucket="former")
+    c.tool("restore", c.folder / "former")
+    assert fetch(url(c, "former/k"))[0] == 404
+
+
+def test_concurrent_commands_each_make_their_prefix_public(c):
+    c.s3.create_bucket(Bucket="shared")
+    with ThreadPoolExecutor(6) as pool:
+        list(pool.map(lambda i: c.tool("s3", "public", "add", f"shared/{i}/"), range(6)))
+    assert [fetch(url(c, f"shared/{i}/k"))[0] for i in range(7)] == [404] * 6 + [403]
 
 
 def test_patterns_and_listings_of_a_policy(c):
@@ -239,6 +251,21 @@ def test_only_a_privileged_key_erases_the_operators_history(c):
         assert c.read(bucket, "k", VersionId="null") == b"first"
         strong.delete_object(**at, VersionId="null")
         refused("NoSuchVersion", c.other.get_object, **at, VersionId="null")
+
+
+def test_a_history_is_the_operators_once_the_operator_has_set_it(c):
+    for bucket, changes in ("own", ()), ("raised", ("30d", "forever")), ("again", ("off", "forever")):
+        c.s3.create_bucket(Bucket=bucket)
+        c.s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+        for history in changes:
+            c.tool("namespaces", "set", bucket, f"history={history}", "--yes")
+        c.tool("namespaces", "set", bucket, "quota_bytes=1000000")
+        at = {"Bucket": bucket, "Key": "k"}
+        at["VersionId"] = c.s3.put_object(**at)["VersionId"]
+        if changes:
+            refused("AccessDenied", c.s3.delete_object, **at)
+        else:
+            c.s3.delete_object(**at)
 
 
 def test_health_checks_need_no_signature(c):

@@ -1,6 +1,7 @@
 """Checks Object Lock and lifecycle rules, with the cluster of files.py and days of one second."""
 import contextlib
 import json
+import shutil
 import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -13,8 +14,8 @@ from botocore.auth import S3SigV4QueryAuth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
-from daemons import free_port, wait_until
-from files import LARGE, SECRET, main, ready_daemon, refused
+from daemons import daemon, free_port, wait_until
+from files import LARGE, MIB, SECRET, fetch, main, ready_daemon, refused
 from s3_options import send
 
 BIG = LARGE[:(1 << 20) + 5]
@@ -43,6 +44,27 @@ def locked_bucket(c, bucket, **default):
 def put(c, bucket, key="k", body=b"x", **more):
     at = {"Bucket": bucket, "Key": key}
     return at | {"VersionId": c.s3.put_object(**at, Body=body, **more)["VersionId"]}
+
+
+@contextlib.contextmanager
+def second_cluster(c, name):
+    """Yields a cluster of one peer, its S3 endpoint, and a client that has the key `all`."""
+    endpoint = f"127.0.0.1:{free_port()}"
+    with ready_daemon(c.folder, name, f"s3.listen={endpoint}") as peer:
+        yield peer, f"http://{endpoint}", boto3.client(
+            "s3", endpoint_url=f"http://{endpoint}", region_name="anywhere",
+            aws_access_key_id="all", aws_secret_access_key=SECRET)
+
+
+def add_key(c, peer, endpoint, *options):
+    """Returns a client with a new key of a second cluster, and the key as environment variables."""
+    key = json.loads(c.tool("s3", "key", "add", "new", *options, "-o", "json",
+                            port=peer.http).stdout)
+    name, secret = key["access_key_id"], key["secret_access_key"]
+    return (boto3.client("s3", endpoint_url=endpoint, region_name="anywhere",
+                         aws_access_key_id=name, aws_secret_access_key=secret),
+            {"AWS_ENDPOINT_URL": endpoint, "AWS_ACCESS_KEY_ID": name,
+             "AWS_SECRET_ACCESS_KEY": secret})
 
 
 def test_nothing_removes_a_version_in_compliance_mode(c):
@@ -112,6 +134,38 @@ def test_a_deletion_that_began_before_the_lock_erases_nothing(c):
     c.s3.delete_object(Bucket="later", Key="k")
     wait_until("a later record is collected", lambda: not c.keys("later"))
     assert c.other.get_object(**at)["Body"].read() == BIG
+
+
+def test_a_deletion_that_failed_on_a_full_disk_spares_a_version_that_is_locked_later(c):
+    more_than_free = shutil.disk_usage(c.folder).free * 5 // 4 // MIB
+    if more_than_free > MIB:
+        print("SKIP a full disk: storage.min_free cannot exceed the free space of this disk")
+        return
+    with second_cluster(c, "brim") as (peer, endpoint, _):
+        s3, _ = add_key(c, peer, endpoint, "--privileged")
+        s3.create_bucket(Bucket="brim")
+        s3.put_bucket_versioning(Bucket="brim", VersioningConfiguration={"Status": "Enabled"})
+        at = {"Bucket": "brim", "Key": "k"}
+        at["VersionId"], _ = (s3.put_object(**at, Body=body)["VersionId"] for body in (BIG, b"x"))
+        c.tool("s3", "public", "add", "brim", port=peer.http)
+    listen = "s3.listen=" + urlsplit(endpoint).netloc
+    with daemon(c.folder, "brim", listen, f"storage.min_free={more_than_free}MiB") as peer:
+        wait_until("the disk is full", lambda: fetch(
+            f"http://127.0.0.1:{peer.http}/v1/files/brim/more", "PUT", b"x")[0] == 507)
+        refused("InsufficientStorage", s3.delete_object, **at)
+        s3.delete_bucket_policy(Bucket="brim")
+        assert fetch(f"{endpoint}/brim/k")[0] == 403
+    with ready_daemon(c.folder, "brim", listen):
+        s3.put_object_lock_configuration(Bucket="brim",
+                                         ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
+        s3.put_object_legal_hold(**at, LegalHold={"Status": "ON"})
+    with ready_daemon(c.folder, "brim", listen, "files.grace=1s") as peer:
+        s3.create_bucket(Bucket="later")
+        s3.put_object(Bucket="later", Key="k", Body=BIG)
+        s3.delete_object(Bucket="later", Key="k")
+        wait_until("a later record is collected", lambda: not json.loads(
+            fetch(f"http://127.0.0.1:{peer.http}/v1/kv/later")[2])["items"])
+        assert s3.get_object(**at)["Body"].read() == BIG
 
 
 def test_a_namespace_in_use_is_not_locked_by_mistake(c):
@@ -186,29 +240,49 @@ def test_a_version_is_never_both_held_and_deleted(c):
 
 
 def test_a_restore_brings_the_locks_to_another_cluster(c):
-    locked_bucket(c, "moved", Mode="COMPLIANCE", Days=1)
-    at, until = put(c, "moved", body=BIG), after(days=7)
-    c.s3.put_object_retention(**at, Retention={"Mode": "COMPLIANCE", "RetainUntilDate": until})
+    strong, until = c.client("strong", privileged=True), after(days=7)
+    c.s3.create_bucket(Bucket="moved")
+    c.s3.put_object(Bucket="moved", Key="null", Body=BIG)
+    c.s3.put_bucket_versioning(Bucket="moved", VersioningConfiguration={"Status": "Enabled"})
+    c.api("/v1/kv/moved/foreign", "PUT", b"foreign")
+    strong.put_object_lock_configuration(Bucket="moved",
+                                         ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
+    put(c, "moved", body=BIG)
+    before = c.s3.list_object_versions(Bucket="moved")["Versions"]
+    objects = [{"Bucket": "moved", "Key": row["Key"], "VersionId": row["VersionId"]}
+               for row in before]
+    for at in objects:
+        c.s3.put_object_retention(**at, Retention={"Mode": "COMPLIANCE", "RetainUntilDate": until})
+    assert c.s3.list_object_versions(Bucket="moved")["Versions"] == before
     c.tool("backup", str(c.folder / "moved.backup"))
-    with contextlib.ExitStack() as stack:
-        port = free_port()
-        peer = stack.enter_context(ready_daemon(c.folder, "new", f"s3.listen=127.0.0.1:{port}"))
+    with second_cluster(c, "new") as (peer, _, new):
+        assert b"not locked" in c.tool("restore", str(c.folder / "moved.backup"), "--key",
+                                       "moved/k", port=peer.http).stderr
         c.tool("restore", str(c.folder / "moved.backup"), port=peer.http)
-        new = boto3.client("s3", endpoint_url=f"http://127.0.0.1:{port}", region_name="anywhere",
-                           aws_access_key_id="all", aws_secret_access_key=SECRET)
-        found = new.get_object(**at)
-        assert (found["ObjectLockRetainUntilDate"], found["Body"].read()) == (until, BIG)
-        refused("AccessDenied", new.delete_object, **at)
+        for at, body in zip(objects, (b"foreign", BIG, BIG), strict=True):
+            found = new.get_object(**at)
+            assert (found["ObjectLockRetainUntilDate"], found["Body"].read()) == (until, body)
+            refused("AccessDenied", new.delete_object, **at)
 
 
-def test_a_backup_is_written_to_a_locked_bucket(c):
-    locked_bucket(c, "backups", Mode="COMPLIANCE", Days=1)
+def test_a_backup_is_written_to_a_locked_bucket_of_another_cluster(c):
     c.api("/v1/kv/saved/k", "PUT", b"v")
-    for _ in range(2):
-        c.tool("backup", "s3://backups/daily/", "--ns", "saved", "--keep", "1", environment={
-            "AWS_ENDPOINT_URL": f"http://127.0.0.1:{c.ports[1]}", "AWS_ACCESS_KEY_ID": "all",
-            "AWS_SECRET_ACCESS_KEY": SECRET})
-    assert len(c.other.list_object_versions(Bucket="backups")["Versions"]) >= 2
+    with second_cluster(c, "vault") as (peer, endpoint, _):
+        vault, environment = add_key(c, peer, endpoint)
+        vault.create_bucket(Bucket="backups", ObjectLockEnabledForBucket=True)
+        vault.put_object_lock_configuration(Bucket="backups", ObjectLockConfiguration={
+            "ObjectLockEnabled": "Enabled",
+            "Rule": {"DefaultRetention": {"Mode": "COMPLIANCE", "Days": 1}}})
+        for _ in range(2):
+            c.tool("backup", "s3://backups/daily/", "--ns", "saved", "--keep", "1",
+                   environment=environment)
+        saved = vault.list_object_versions(Bucket="backups")["Versions"]
+        assert len(saved) >= 2
+        for row in saved:
+            refused("AccessDenied", vault.delete_object, Bucket="backups", Key=row["Key"],
+                    VersionId=row["VersionId"])
+        c.tool("restore", "s3://backups/daily/", port=peer.http, environment=environment)
+        assert c.tool("get", "saved/k", port=peer.http).stdout.strip() == b"v"
 
 
 def set_rules(client, bucket, *rules):
@@ -278,6 +352,29 @@ def test_rules_delete_old_versions_and_markers_but_no_locked_version(c):
     expected = {row["VersionId"] for row in (held, retained, *recent, *hidden)}
     wait_until("the rules have been applied", lambda: versions(c, "pruned") <= expected)
     assert versions(c, "pruned") == expected
+
+
+def test_rules_delete_the_versions_of_a_key_that_has_expired(c):
+    c.s3.create_bucket(Bucket="lapsed")
+    c.s3.put_bucket_versioning(Bucket="lapsed", VersioningConfiguration={"Status": "Enabled"})
+    written = [put(c, "lapsed")["VersionId"] for _ in range(3)]
+    c.tool("namespaces", "set", "lapsed", "ttl=1s")
+    put(c, "lapsed")
+    wait_until("the value expires", lambda: not keys(c, "lapsed"))
+    set_rules(c.s3, "lapsed",
+              {"NoncurrentVersionExpiration": {"NoncurrentDays": 1, "NewerNoncurrentVersions": 1}})
+    wait_until("the rule has been applied", lambda: not versions(c, "lapsed") & set(written[:2]))
+    assert written[2] in versions(c, "lapsed")
+
+
+def test_a_bucket_over_its_quota_accepts_rules(c):
+    c.s3.create_bucket(Bucket="brimful")
+    c.s3.put_object(Bucket="brimful", Key="k", Body=bytes(5000))
+    c.tool("namespaces", "set", "brimful", "quota_bytes=1024")
+    wait_until("the quota applies",
+               lambda: not succeeds(c.s3.put_object, Bucket="brimful", Key=str(time.time()), Body=b"x"))
+    set_rules(c.s3, "brimful", {"Expiration": {"Days": 1}})
+    wait_until("the rule has been applied", lambda: not keys(c, "brimful"))
 
 
 def test_a_rule_that_would_not_be_applied_is_refused(c):

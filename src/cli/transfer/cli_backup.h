@@ -158,9 +158,9 @@ bool cli_settings_have_strong(const struct cli *cli, const json_t *list);
 int cli_settings_put(const struct cli *cli, const json_t *list, struct archive *archive);
 int cli_settings_set(const struct cli *cli, const json_t *wanted, const char *ns,
                      bool is_replacing);
-/* cli_settings_find_locked adds the cluster's buckets with Object Lock to an object, each as false.
+/* cli_settings_index adds the settings of the cluster's namespaces to an object, by their names.
  * cli_settings_lock enables the lock where the SETTINGS block `saved` has it. Exit codes. */
-int cli_settings_find_locked(const struct cli *cli, json_t *locked);
+int cli_settings_index(const struct cli *cli, json_t *spaces);
 int cli_settings_lock(const struct cli *cli, const json_t *saved, const char *ns);
 /* Warns of namespaces that have settings now, but none in the SETTINGS block `saved`, which may be
  * NULL. They are not reset, because they may have been created since. Returns an exit code. */

@@ -19,10 +19,11 @@ struct restore {
     struct cli_seeded seeded;
     struct cli_listeners listeners;
     bool has_listeners; /* they have been opened */
-    unsigned rules;     /* policies and lifecycle configurations in the archive */
+    bool has_noted_rules;
     json_t *kept_keys;
     json_t *metadata; /* the lists of the METADATA blocks */
-    json_t *locked;   /* the cluster's buckets with Object Lock; true: rows were left out */
+    json_t *existing; /* the settings that the cluster's namespaces had before, by their names */
+    json_t *left_out; /* the set of those with Object Lock that have rows in the archive */
 };
 
 /* --- selecting rows */
@@ -111,13 +112,6 @@ static void restore_survey(void *context, enum archive_kind kind, struct slice b
         cli_seeded_note(&restore->seeded, row, &object);
         if (restore->flow.is_replacing)
             restore_warn_of_versioning(&row, &object);
-        if (file_key_is_rules(row.name) && !crdt_object_is_dead(&object, 0) &&
-            restore->rules++ == 0)
-            fprintf(stderr,
-                    "warning: the backup has settings for public access or lifecycle rules, first "
-                    "in the "
-                    "bucket \"%.*s\"; --data-only leaves them out\n",
-                    (int)row.ns.size, (const char *)row.ns.data);
     }
 }
 
@@ -201,17 +195,40 @@ static int restore_drive(struct restore *restore, bool has_op)
     return code == CLI_DONE ? cli_flow_report(flow) : code;
 }
 
+/* Returns whether an existing bucket keeps its policy or its lifecycle rules. Old ones could expose
+ * or delete the objects that were written since the backup, so they need --replace. */
+static bool restore_keeps_rules(struct restore *restore, const struct row *row)
+{
+    static struct crdt_object object;
+    bool is_replacing = restore->flow.is_replacing;
+    bool is_live = backup_restore_selects(&restore->flow, row) &&
+                   crdt_object_decode(row->object, &object) == STATUS_OK &&
+                   !crdt_object_is_dead(&object, 0);
+
+    if (is_live && !restore->has_noted_rules)
+        fprintf(stderr,
+                "warning: the backup has public access or lifecycle rules for existing buckets, "
+                "first for \"%.*s\"; %s\n",
+                (int)row->ns.size, (const char *)row->ns.data,
+                is_replacing ? "--data-only leaves them out" : "only --replace restores them");
+    restore->has_noted_rules |= is_live;
+    return !is_replacing;
+}
+
 /* Returns whether a row is for a bucket that accepts no restore, or a key that Consul keeps. */
 static bool restore_leaves_out(void *context, const struct row *row)
 {
-    const struct restore *restore = context;
+    struct restore *restore = context;
     const char *ns = (const char *)row->ns.data;
+    const json_t *space = json_object_getn(restore->existing, ns, row->ns.size);
 
-    if (json_object_getn(restore->locked, ns, row->ns.size)) {
+    if (cli_is_true(space, "object_lock")) {
         if (backup_restore_selects(&restore->flow, row))
-            (void)json_object_setn_new(restore->locked, ns, row->ns.size, json_true());
+            (void)json_object_setn_new(restore->left_out, ns, row->ns.size, json_true());
         return true;
     }
+    if (space && file_key_is_rules(row->name))
+        return restore_keeps_rules(restore, row);
     return restore->listeners.is_in_place && cli_listeners_take(&restore->listeners, row);
 }
 
@@ -260,6 +277,26 @@ static int restore_next_block(struct restore *restore, struct slice rows, const 
     return code == CLI_DONE ? restore_consul_keys(restore, rows) : code;
 }
 
+/* A lock belongs to a version id, and an object that replaces another one gets a new id. */
+static void restore_warn_of_locks(const struct restore *restore, const json_t *settings)
+{
+    json_t *space;
+    size_t at;
+
+    json_array_foreach (settings, at, space) {
+        const char *name = CLI_TEXT(space, "namespace");
+        const json_t *before = json_object_get(restore->existing, name);
+
+        if (!cli_is_true(space, "object_lock") || cli_is_true(before, "object_lock") ||
+            (restore->ns[0] && strcmp(name, restore->ns) != 0))
+            continue;
+        if (restore->flow.name.size > 0)
+            fprintf(stderr, "warning: the objects are not locked; --ns %s restores locks\n", name);
+        else if (before)
+            fprintf(stderr, "warning: objects that replaced others in %s are not locked\n", name);
+    }
+}
+
 static int restore_rows(struct restore *restore, struct chain_reader *chain)
 {
     const char *ns = restore->ns[0] ? restore->ns : cli_string(restore->source.header, "namespace");
@@ -300,6 +337,8 @@ static int restore_rows(struct restore *restore, struct chain_reader *chain)
             started, note);
         cli_bar_show(&bar, chain->totals.rows, status == STATUS_END);
     }
+    if (code == CLI_DONE)
+        restore_warn_of_locks(restore, settings);
     if (code == CLI_DONE && restore->flow.name.size == 0)
         code = cli_settings_lock(restore->cli, settings, ns);
     if (code == CLI_DONE && replaces_settings)
@@ -370,12 +409,11 @@ static int restore_conclude(struct restore *restore)
 {
     int code = restore_report(restore), more = CLI_DONE;
     const char *bucket;
-    json_t *is_left_out;
+    json_t *value;
 
-    json_object_foreach (restore->locked, bucket, is_left_out)
-        if (json_is_true(is_left_out))
-            code = cli_fail(CLI_PARTIAL, "restore it into another cluster, and copy its objects",
-                            "the bucket %s was left alone, because it has Object Lock", bucket);
+    json_object_foreach (restore->left_out, bucket, value)
+        code = cli_fail(CLI_PARTIAL, "restore it into another cluster, and copy its objects",
+                        "the bucket %s was left alone, because it has Object Lock", bucket);
     if (!restore->ns[0] && !restore->cli->options[OPTION_DATA_ONLY])
         more = cli_metadata_restore(restore->cli, restore->source.header, restore->metadata);
     return code == CLI_DONE ? more : code;
@@ -391,7 +429,8 @@ int cli_restore(struct cli *cli)
                               .listeners.cli = cli,
                               .namespaces = json_object(),
                               .metadata = json_object(),
-                              .locked = json_object(),
+                              .existing = json_object(),
+                              .left_out = json_object(),
                               .kept_keys = json_array()};
     struct chain_reader chain = {0};
     int code;
@@ -408,7 +447,7 @@ int cli_restore(struct cli *cli)
     if (code == CLI_DONE)
         code = cli_archive_reopen(&restore.source, &chain);
     if (code == CLI_DONE)
-        code = cli_settings_find_locked(cli, restore.locked);
+        code = cli_settings_index(cli, restore.existing);
     if (code == CLI_DONE)
         code = restore_rows(&restore, &chain);
     if (code != CLI_DONE && restore.flow.rows > 0)
@@ -422,7 +461,8 @@ int cli_restore(struct cli *cli)
     buffer_close(&restore.seeded.sketches);
     json_decref(restore.kept_keys);
     json_decref(restore.metadata);
-    json_decref(restore.locked);
+    json_decref(restore.existing);
+    json_decref(restore.left_out);
     backup_restore_close(&restore.flow);
     json_decref(restore.namespaces);
     chain_close(&chain);

@@ -318,7 +318,7 @@ int cli_settings_set(const struct cli *cli, const json_t *wanted, const char *ns
     return code;
 }
 
-int cli_settings_find_locked(const struct cli *cli, json_t *locked)
+int cli_settings_index(const struct cli *cli, json_t *spaces)
 {
     int code;
     json_auto_t *list = cli_settings_list(cli, &code);
@@ -326,8 +326,7 @@ int cli_settings_find_locked(const struct cli *cli, json_t *locked)
     size_t at;
 
     json_array_foreach (list, at, space)
-        if (cli_is_true(space, "object_lock"))
-            (void)json_object_set_new(locked, CLI_TEXT(space, "namespace"), json_false());
+        (void)json_object_set(spaces, CLI_TEXT(space, "namespace"), space);
     return code;
 }
 
