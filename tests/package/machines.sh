@@ -95,7 +95,7 @@ prepare_machines() {
     cp -a "$base" "$root"
     cp "$deb" "$root/gossamer.deb"
     step "apt resolves the dependencies" chroot "$root" sh -ec '
-        apt-get install -y --download-only /gossamer.deb curl redis-tools git
+        apt-get install -y --download-only /gossamer.deb curl redis-tools git python3-redis python3-boto3
         apt-get install -y --download-only --no-install-recommends prometheus'
     rm "$root/gossamer.deb"
     echo '127.0.0.1 localhost' >"$root/etc/hosts"

@@ -6,7 +6,7 @@ test-packages:
 	@.ci/deps debootstrap systemd-container lintian jq
 	@$(SELF) deb DEB_VERSION=$(VERSION)+newer
 	@$(SELF) deb tar
-package-test: test-packages ## run the README and the production guide on three clean Debian machines, in containers
+package-test: test-packages ## run the README and the deployment guides on three clean Debian machines, in containers
 	@lintian --allow-root --fail-on error,warning $(DEB)/*.changes
 	@BUILD=$(BUILD) tests/package/package $(TEST_DEBS) $(BUILD)/$(TAR).tar.gz
 gitea-test: test-packages ## upgrade, replace and lose such machines under Gitea; GITEA=the program, with SQLite
