@@ -219,6 +219,25 @@ void host_authority_tick(struct host *host)
 
 /* --- starting and stopping */
 
+int host_authority_check(struct host *host, const char *directory)
+{
+    const char *file = host_config_text(host->config, SETTING_HTTP_TLS_CERT_FILE);
+    char ca[HOST_PATH_SIZE], identity[HOST_PATH_SIZE];
+
+    if (!host_config_number(host->config, SETTING_HTTP_TLS_MANAGED) || file[0] != '/' ||
+        host->seeds[0] != 0 || !host_file_path(identity, directory, HOST_IDENTITY_FILE) ||
+        host_file_find(identity) != STATUS_MISSING)
+        return HOST_EXIT_OK;
+    (void)snprintf(ca, sizeof ca, "%.*s/" CA_FILE, (int)(strrchr(file, '/') - file), file);
+    return host_file_find(ca) != STATUS_OK
+               ? HOST_EXIT_OK
+               : host_log_exit(&host->log, HOST_EXIT_CONFIG,
+                               "%s is empty, but %s belongs to an existing cluster. To return to "
+                               "it, run `gossamer join` with an invite. To start a new cluster, "
+                               "run `gossamer init`, or delete that file",
+                               directory, ca);
+}
+
 int host_authority_open(struct host *host)
 {
     const char *path = host_config_text(host->config, SETTING_HTTP_TLS_CERT_FILE);

@@ -5,6 +5,9 @@
 
 #include "core/host_room.h"
 
+/* host_authority_check refuses to found a cluster in an empty data directory if the machine has
+ * the CA of another one, because it has then lost its disk. It returns an exit status. */
+int host_authority_check(struct host *host, const char *directory);
 /* host_authority_open must precede host_setup_tls. If the peer has no certificate yet, it writes a
  * self-signed one, so that the listeners can start. It returns an exit status. */
 int host_authority_open(struct host *host);

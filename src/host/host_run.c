@@ -61,8 +61,11 @@ static int host_start_directory(struct host *host)
 {
     char path[HOST_PATH_SIZE], detail[HOST_DETAIL_SIZE] = "";
     enum status status;
+    int exit;
 
     host_config_directory(host->config, path);
+    if ((exit = host_authority_check(host, path)) != HOST_EXIT_OK)
+        return exit;
     status = host_directory_open(&host->directory, path, detail);
     if (status != STATUS_OK)
         return host_log_exit(&host->log, host_setup_exit(status), "%s", detail);

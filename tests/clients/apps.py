@@ -328,6 +328,16 @@ def test_a_backup_brings_the_service_back(c, _, blog):
         assert not re.search("restored (?!indexes)", again), again
 
 
+def test_a_peer_that_has_lost_its_disk_does_not_found_a_second_cluster(c, *_):
+    for _attempt in range(2):
+        done = subprocess.run(
+            [BUILD / "gossamerd", "--data", c.folder / "empty", "--http", "127.0.0.1:0", "--mesh",
+             "127.0.0.1:0", "--set", "http.tls.managed=true", "--set",
+             f"http.tls.cert_file={c.folder}/tls0/peer.pem"],
+            check=False, capture_output=True, text=True, timeout=60)
+        assert done.returncode == 78 and "gossamer join" in done.stderr, done
+
+
 def shake_hands(c, serials, stop):
     """Runs beside all tests, during which each peer renews its certificate every three seconds."""
     try:
