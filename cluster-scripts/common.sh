@@ -218,7 +218,8 @@ start_peer() {
     [[ -n $seed || $i = 1 ]] || seed=127.0.0.1:$(mesh_port 1)
     [[ -z $seed ]] || flags+=(--join "$seed")
     # An empty file of its own keeps the peer from reading the settings of an installed one in /etc.
-    [[ ${flags[*]-} = *--config* ]] || { touch "$dir/gossamer.yaml" && flags+=(--config "$dir/gossamer.yaml"); }
+    [[ -e $dir/gossamer.yaml ]] || echo '{}' >"$dir/gossamer.yaml"
+    [[ ${flags[*]-} = *--config* ]] || flags+=(--config "$dir/gossamer.yaml")
     setsid "$DAEMON" --name "peer-$i" --data "$dir/data" --http "127.0.0.1:$(http_port "$i")" \
         --mesh "127.0.0.1:$(mesh_port "$i")" --set "resp.listen=127.0.0.1:$(resp_port "$i")" \
         --set "consul.listen=127.0.0.1:$(consul_port "$i")" \
