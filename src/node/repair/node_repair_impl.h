@@ -36,9 +36,9 @@ void node_sizes_expired(struct node *node, struct slice row_key, struct node_row
                         struct node_row_size after);
 void node_sizes_row(struct node *node, struct slice row_key, struct node_row_size before,
                     struct node_row_size after);
-/* Encode the counts for a checkpoint, and restore them. */
+/* Encode the counts for a checkpoint, and restore them. False: they are malformed. */
 struct slice node_sizes_save(struct node *node);
-void node_sizes_load(struct node *node, struct slice saved);
+bool node_sizes_load(struct node *node, struct slice saved);
 
 /* node_sums.c */
 /* Writes no more checkpoints until all rows are counted, because a damaged row has an unknown size.

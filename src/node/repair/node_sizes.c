@@ -248,22 +248,35 @@ struct slice node_sizes_save(struct node *node)
     return writer_done(&out);
 }
 
-void node_sizes_load(struct node *node, struct slice saved)
+/* Adds a saved count, unless that could make later sums overflow. */
+static void size_load_count(struct reader *in, int64_t *count)
 {
+    const int64_t most = INT64_C(1) << 50;
+    int64_t saved = (int64_t)read_u64(in);
+
+    in->is_bad |= saved > most - *count || saved < -most - *count;
+    *count += in->is_bad ? 0 : saved;
+}
+
+bool node_sizes_load(struct node *node, struct slice saved)
+{
+    struct reader in = reader_over(saved);
+
     node_sizes_reset(node);
-    for (struct reader in = reader_over(saved); reader_left(&in) > 0 && !in.is_bad;) {
+    while (reader_left(&in) > 0 && !in.is_bad) {
         struct slice ns = read_slice(&in, read_u8(&in));
         struct node_size *size = ns.size > 0 && ns.size <= NS_SIZE_MAX
                                      ? sizes_of(node->state.sizes, ns)
                                      : &node->state.sizes->rest;
 
-        size->keys += (int64_t)read_u64(&in);
-        size->bytes += (int64_t)read_u64(&in);
-        size->expiring += (int64_t)read_u64(&in);
+        size_load_count(&in, &size->keys);
+        size_load_count(&in, &size->bytes);
+        size_load_count(&in, &size->expiring);
         size->expiries_s += read_u64(&in);
         for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
-            size->rows[class] += (int64_t)read_u64(&in);
+            size_load_count(&in, &size->rows[class]);
     }
+    return !in.is_bad;
 }
 
 bool node_sizes_are_whole(const struct node *node)

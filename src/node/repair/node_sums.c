@@ -43,22 +43,26 @@ static void sums_append(struct buffer *buffer, struct slice bytes)
 
 /* --- a start */
 
-static void sums_load_partition(struct node *node, struct slice entry)
+/* Returns false if the counts are impossible. */
+static bool sums_load_partition(struct node *node, struct slice entry)
 {
     struct reader in = reader_over(entry);
     uint32_t partition = read_u16(&in), dead;
     struct sync_sum sum;
 
     if (partition >= place_partition_max(node->place))
-        return;
+        return true;
     memcpy(sum.sum.bytes, read_slice(&in, sizeof(sum.sum)).data, sizeof(sum.sum));
     memcpy(sum.weighted.bytes, read_slice(&in, sizeof(sum.weighted)).data, sizeof(sum.weighted));
     sum.count = read_u32(&in);
     dead = read_u32(&in);
+    if (dead > INT32_MAX)
+        return false;
     sync_sum_put(node->sync, partition, &sum);
     sync_dead_add(node->sync, partition, (int)dead - (int)sync_dead(node->sync, partition));
     node_gc_due_put(node, partition, read_u64(&in));
     node->keys += sum.count;
+    return true;
 }
 
 static void sums_load(struct node *node, struct slice key, struct slice body)
@@ -74,11 +78,17 @@ static void sums_load(struct node *node, struct slice key, struct slice body)
     sums->next = (uint32_t)read_u64(&in) + 1;
     node->bytes = read_u64(&in);
     node->siblings = read_u64(&in);
-    node_sizes_load(node, read_slice(&in, read_u32(&in)));
+    sums->is_valid = node_sizes_load(node, read_slice(&in, read_u32(&in)));
     sums_append(&sums->prefixes, read_slice(&in, read_u32(&in)));
-    while (reader_left(&in) >= SUMS_ENTRY_SIZE)
-        sums_load_partition(node, read_slice(&in, SUMS_ENTRY_SIZE));
-    sums->is_valid = reader_is_done(&in);
+    while (sums->is_valid && reader_left(&in) >= SUMS_ENTRY_SIZE)
+        sums->is_valid = sums_load_partition(node, read_slice(&in, SUMS_ENTRY_SIZE));
+    sums->is_valid &= reader_is_done(&in);
+}
+
+/* An entry that contradicts the counts would fail an assertion at every start. */
+static bool sums_can_replay(const struct node *node, const struct node_write *change)
+{
+    return !change->was_dead || change->is_dead || sync_dead(node->sync, change->partition) > 0;
 }
 
 static void sums_replay(struct node *node, const struct journal_entry *entry)
@@ -107,7 +117,8 @@ bool node_sums_journal_row(struct node *node, const struct store_row *row)
     /* The checkpoint has deleted all entries that it includes, and those of earlier epochs. */
     sums->is_valid &= node_journal_epoch(row->key) + 1 == node->boot_counter;
     while (sums->is_valid && reader_left(&in) > 0) {
-        sums->is_valid = node_journal_read(node, &in, &entry) && entry.number == sums->next++;
+        sums->is_valid = node_journal_read(node, &in, &entry) && entry.number == sums->next++ &&
+                         sums_can_replay(node, &entry.change);
         if (sums->is_valid)
             sums_replay(node, &entry);
     }
