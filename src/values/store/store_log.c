@@ -130,7 +130,7 @@ static size_t log_scan_fragment(struct store_log *log, struct slice block, size_
     log->is_in_record = !fragment.ends_record;
     if (fragment.ends_record && log->is_torn)
         log->is_torn_ended = true;
-    else if (fragment.ends_record)
+    else if (fragment.ends_record && !log->is_damaged)
         log->intact_size = log->size + fragment.end;
     return fragment.end;
 }
