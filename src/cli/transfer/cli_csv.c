@@ -111,8 +111,9 @@ struct slice cli_csv_cell(const struct cli_csv *csv, unsigned column)
 {
     size_t from = column ? csv->ends[column - 1] : 0;
 
-    return column < csv->count ? slice_of(csv->bytes.data + from, csv->ends[column] - from)
-                               : SLICE_NONE;
+    return column < csv->count && csv->bytes.data
+               ? slice_of(csv->bytes.data + from, csv->ends[column] - from)
+               : SLICE_NONE;
 }
 
 void cli_csv_close(struct cli_csv *csv)

@@ -142,7 +142,8 @@ static bool source_is_json(struct slice text)
         return at == text.size || strchr("\r\n{/#", text.data[at]) ||
                (text.data[at] == ',' && text.data[0] == '{');
     }
-    return !look_has(slice_of(text.data, strcspn((const char *)text.data, "\r\n")), '\t');
+    text = text_split(&text, '\n');
+    return !look_has(text_split(&text, '\r'), '\t');
 }
 
 /* Matches app.env, .env and .env.local. */
@@ -371,7 +372,7 @@ static int source_undecoded(const struct cli_source *source, struct slice before
         source, cli_lines(before) + 1,
         "specify the file's encoding with --encoding, such as WINDOWS-1252, GB18030 or CP932",
         "\"%.*s\" is followed by the byte 0x%02X, which is %s %s", (int)(before.size - from),
-        (const char *)before.data + from, byte, what, source->encoding);
+        before.size > 0 ? (const char *)before.data + from : "", byte, what, source->encoding);
 }
 
 /* Encodings that are easily taken for those of Windows differ from them in a few bytes: 0x80 to
