@@ -1,11 +1,13 @@
 """Runs five real peers under real clients, faults and operator commands, after a rolling upgrade.
 
-SOAK_MINUTES=60 is the time after the upgrade, and SOAK_PAUSE=0.03 is the number of seconds between
-two steps of a client. The logs and data of a failed run are kept.
+SOAK_MINUTES=60 is the time after the upgrade, and SOAK_PAUSE=1 is the number of seconds between
+two steps of the fastest clients. The logs and data of a failed run are kept.
 """
 import os
 import random
+import re
 import shutil
+import signal
 import statistics
 import subprocess
 import tempfile
@@ -14,25 +16,26 @@ import time
 import traceback
 from collections.abc import Callable
 from pathlib import Path
-from typing import Protocol
 
+import soak_faults
+from soak_apps import Application
+from soak_audit import AuditLog
 from soak_bank import Auditor, Teller, open_bank
-from soak_cluster import FAILURES, OLD, Cluster, ViolationError, retry
-from soak_faults import FAULTS, upgrade
-from soak_keys import Cache, Keys, serve_notes
+from soak_certificates import AcmeCertificates, OwnCertificates
+from soak_cluster import OLD, Client, Cluster
+from soak_keys import Cache, HttpKeys, RedisKeys, serve_notes
+from soak_net import FAILURES, PATIENCE_S, ViolationError
 from soak_programs import Jobs, Restic
+from soak_s3 import Files, Lifecycle, Vault, create_bucket
 
 MINUTES = float(os.environ.get("SOAK_MINUTES", "60"))
-PAUSE_S = float(os.environ.get("SOAK_PAUSE", "0.03"))
+PAUSE_S = float(os.environ.get("SOAK_PAUSE", "1"))
+BLACKOUT_SHARE = 0.2  # of the run, at its start, in which all peers may lose power at once
 STEADY_MINUTES = 30  # a shorter run only reports its use of resources
 GROWTH_MAX = 1.25
-REST_S = 180
-SLOW_S, STALL_S = 30, 900  # a client notes such a step, and fails after so long without one
-
-
-class Client(Protocol):
-    def step(self) -> None: ...
-    def finish(self) -> None: ...
+SAMPLE_S, REST_S = 10, 180
+SLOW_S = 30  # a client notes such a step
+DAMAGE = re.compile("damaged|corrupt|(in|entering) recovery")
 
 
 class Soak:
@@ -40,7 +43,8 @@ class Soak:
         self.cluster, self.failed = cluster, threading.Event()
         self.threads: list[threading.Thread] = []
         self.samples: list[dict[str, int]] = []
-        self.jobs = Jobs(cluster)
+        self.clients: list[Client] = []
+        self.is_steady = False  # the first peer runs until the clients have stopped
 
     def log(self, text: object) -> None:
         print(time.strftime("%H:%M:%S"), text, flush=True)
@@ -56,70 +60,127 @@ class Soak:
         self.threads.append(threading.Thread(target=guarded, daemon=True))
         self.threads[-1].start()
 
+    def rest(self, client: Client) -> bool:
+        """Waits between two steps, and returns whether the run continues."""
+        interrupt = self.cluster.is_rushing if client.rushes else self.cluster.is_ending
+        interrupt.wait(client.pause_s or random.uniform(0, 2 * PAUSE_S))
+        return not self.cluster.is_ending.is_set()
+
     def add(self, client: Client) -> None:
         def run() -> None:
             succeeded = time.monotonic()
-            while not self.cluster.is_ending.wait(PAUSE_S):
+            while self.rest(client):
                 began = time.monotonic()
                 try:
                     client.step()
                     succeeded = time.monotonic()
                     if succeeded > began + SLOW_S:
-                        self.cluster.note(type(client).__name__, f"took {succeeded - began:.0f} s")
+                        self.cluster.note(client.name, f"took {succeeded - began:.0f} s")
                 except FAILURES as error:
-                    self.cluster.note(type(client).__name__, error)
-                    if time.monotonic() > succeeded + STALL_S:
+                    self.cluster.note(client.name, error)
+                    if time.monotonic() > succeeded + PATIENCE_S + 10 * client.pause_s:
                         raise
                     time.sleep(0.2)
-            client.finish()
 
+        self.clients.append(client)
         self.spawn(run)
 
-    def configure(self, *words: str) -> None:
-        retry(str(words), lambda: self.cluster.any().tool(*words))
-
-    def operate(self) -> None:
-        cluster, teller = self.cluster, Teller(self.cluster, "multi")
+    def start_old(self) -> list[Teller]:
+        """Starts the old version and the clients that it supports."""
+        cluster = self.cluster
         serve_notes(cluster)
         cluster.add(OLD)
         cluster.add(OLD, 4)
         cluster.await_health()
-        for name in "bank", "queue", "strong", "cache", "default":
-            self.configure("namespaces", "set", name, "conflict=strong")
-        self.configure("namespaces", "set", "notes", "conflict=lww")
-        self.configure("route", "add", "*", "web")
+        cluster.token = cluster.configure("token", "add", "clients", "read,write")["token"]
+        for name in "bank", "ledger", "queue", "strong", "moving", "cache", "default":
+            cluster.configure("namespaces", "set", name, "conflict=strong")
+        cluster.configure("namespaces", "set", "notes", "conflict=lww")
+        cluster.configure("route", "add", "*", "web")
         time.sleep(5)
-        open_bank(cluster)
-        clients: list[Client] = [
-            teller, Teller(cluster, "script"), self.jobs, Cache(cluster, "cache", "resp", ""),
-            Keys(cluster, "web", "proxy", "/notes/{}"),
-            Keys(cluster, "strong", "http", "/v1/kv/strong/{}"),
-            Keys(cluster, "Consul", "consul", "/v1/kv/soak/{}?raw")]
-        for client in clients:
+        for bank in "bank", "ledger":
+            open_bank(cluster, bank)
+        tellers = [Teller(cluster, bank, method)
+                   for method in ("multi", "script") for bank in ("bank", "ledger")]
+        for client in (*tellers, Jobs(cluster), Cache(cluster, "cache"),
+                       RedisKeys(cluster, "moving"), HttpKeys(cluster, "web", "proxy", "/notes/{}"),
+                       HttpKeys(cluster, "strong", "http", "/v1/kv/strong/{}"),
+                       HttpKeys(cluster, "Consul", "consul", "/v1/kv/soak/{}?raw")):
             self.add(client)
-        upgrade(cluster)
-        self.log("upgraded")
-        for name in "bank", "notes":
-            self.configure("namespaces", "set", name, "history=2m")
-        self.configure("namespaces", "set", "cache", "quota_bytes=500000", "eviction=allkeys-lru")
-        self.add(Auditor(cluster, teller))
-        self.add(Restic(cluster))
-        end = time.monotonic() + 60 * MINUTES
-        while time.monotonic() < end:
-            fault, victim = random.choice(FAULTS), random.choice(cluster.peers[1:])
-            self.log(f"{fault.__name__} {victim.name}")
-            fault(cluster, victim)
-            cluster.counts["faults"] += 1
-            cluster.await_health()
-            time.sleep(random.uniform(5, 20))
-            self.samples.append(cluster.peers[0].usage())
-        cluster.is_ending.set()
+        return tellers
 
-    def watch(self) -> None:
+    def start_new(self, tellers: list[Teller]) -> None:
+        """Turns on the features that need the current version, and starts their clients."""
+        cluster = self.cluster
+        for name in "ledger", "queue":
+            cluster.configure("namespaces", "move", name, "together", "--yes")
+        cluster.configure("namespaces", "set", "together", "placement=together")
+        for name in "bank", "ledger", "notes":
+            cluster.configure("namespaces", "set", name, "history=2m")
+        cluster.configure("namespaces", "set", "cache", "quota_bytes=500000",
+                          "eviction=allkeys-lru")
+        bucket = create_bucket(cluster, "files")
+        for client in (RedisKeys(cluster, "together"), Auditor(tellers[0], 998),
+                       Auditor(tellers[1], 999), Restic(cluster), Files(bucket), Lifecycle(bucket),
+                       Vault(cluster), Application(cluster, "shop", "blog"),
+                       Application(cluster, "blog", "shop"), OwnCertificates(cluster),
+                       AcmeCertificates(cluster), AuditLog(cluster)):
+            self.add(client)
+
+    def inflict(self, fault: soak_faults.Fault) -> None:
+        time.sleep(random.uniform(5, 20))
+        soak_faults.run(fault, self.cluster, random.choice(self.cluster.peers[1:]))
+
+    def operate(self) -> None:
+        tellers = self.start_old()
+        soak_faults.upgrade(self.cluster)
+        self.log("upgraded")
+        self.start_new(tellers)
+        began = time.monotonic()
+        for fault in soak_faults.cut_one, soak_faults.cut_all:
+            self.inflict(fault)
+        while time.monotonic() < began + 60 * MINUTES * BLACKOUT_SHARE:
+            self.inflict(random.choice(soak_faults.FAULTS))
+            self.inflict(soak_faults.cut_all)
+        self.is_steady = True
+        faults: list[soak_faults.Fault] = []
+        while time.monotonic() < began + 60 * MINUTES:
+            faults = faults or random.sample(soak_faults.FAULTS, len(soak_faults.FAULTS))
+            self.inflict(faults.pop())
+        self.samples.append(self.cluster.peers[0].usage())
+        self.is_steady = False
+        self.cluster.is_ending.set()
+
+    def watch(self, *actions: Callable[[], None]) -> None:
+        """Runs actions at once, and watches the peers until all threads have ended."""
+        for action in actions:
+            self.spawn(action)
+        sampled = time.monotonic()
         while not self.failed.wait(1) and any(thread.is_alive() for thread in self.threads):
             for peer in list(self.cluster.peers):
                 if (code := peer.exit_code()) or (code == 0 and not peer.is_leaving):
                     raise ViolationError(f"{peer.name} has exited with {code}")
+                if peer.disk:
+                    peer.disk.follow()
+            if self.is_steady and time.monotonic() > sampled + SAMPLE_S:
+                sampled = time.monotonic()
+                self.samples.append(self.cluster.peers[0].usage())
+                self.cluster.note("usage", self.samples[-1])
+        if self.failed.is_set():
+            raise SystemExit(1)
+
+    def check_stores(self) -> None:
+        """Other replicas would hide it if a power cut damaged a store."""
+        for log in self.cluster.folder.glob("peer-*.log"):
+            for line in log.read_text(errors="replace").splitlines():
+                if DAMAGE.search(line):
+                    raise ViolationError(f"{log.name}: {line}")
+
+    def check_counts(self) -> None:
+        for client in self.clients:
+            for check in client.checks:
+                if not self.cluster.counts[f"{client.name}: {check}"]:
+                    raise ViolationError(f"{client.name} has counted no {check}")
 
     def await_disk(self, limit_kib: float) -> int:
         """Returns the first peer's size on disk once it is within a limit, or after REST_S."""
@@ -130,7 +191,7 @@ class Soak:
         return size
 
     def check_resources(self) -> None:
-        """Compares the medians of the first peer in the second and in the last third of the run.
+        """Compares the medians of the first peer in the last two thirds of its uninterrupted run.
         Under load, garbage makes the size on disk swing by more than the live data, so that size
         is taken after the clients have stopped."""
         third = max(len(self.samples) // 3, 1)
@@ -143,26 +204,29 @@ class Soak:
                 after = self.await_disk(GROWTH_MAX * before)
                 self.log(f"{name} at rest: {after}")
             if MINUTES >= STEADY_MINUTES and after > GROWTH_MAX * before:
-                self.log(f"FAIL {name} grows: {values}")
-                self.failed.set()
+                raise ViolationError(f"{name} grows: {values}")
 
 
 def main() -> None:
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     soak = Soak(Cluster(Path(tempfile.mkdtemp(prefix="gossamer-soak-"))))
+    signal.signal(signal.SIGTERM, lambda *_: soak.failed.set())
     soak.log(f"logs and data are in {soak.cluster.folder}")
     try:
-        soak.spawn(soak.operate)
-        soak.watch()
-        if not soak.failed.is_set():
-            soak.check_resources()
+        soak.watch(soak.operate)
+        soak.watch(soak.check_resources)
+        soak.watch(lambda: soak_faults.run(soak_faults.cut_all, soak.cluster, soak.cluster.any()))
+        soak.watch(*(client.finish for client in soak.clients))
+        soak.watch(soak.check_stores, soak.check_counts)
     finally:
-        for process in [*soak.jobs.workers, *(peer.process for peer in soak.cluster.peers)]:
+        for process in [*soak.cluster.helpers, *(peer.process for peer in soak.cluster.peers)]:
             if process:
                 process.kill()
-        soak.log(dict(soak.cluster.counts))
-    if soak.failed.is_set():
-        raise SystemExit(1)
+                process.wait()
+        soak.log(dict(sorted(soak.cluster.counts.items())))
+        times = os.times()
+        soak.log(f"CPU seconds: {sum(times[:2]):.0f} in this script, {sum(times[2:4]):.0f} in "
+                 "peers and programs")
     shutil.rmtree(soak.cluster.folder)
     soak.log("passed")
 

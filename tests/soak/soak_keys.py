@@ -1,5 +1,4 @@
 """Clients that write keys through each protocol, and check every read against their writes."""
-import json
 import random
 import threading
 from dataclasses import dataclass, field
@@ -7,9 +6,8 @@ from functools import partial
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
-from soak_cluster import FAILURES, WEB_PORT, Cluster, ViolationError, fetch, retry
-
-KEYS = 300
+from soak_cluster import WEB_PORT, Client, Cluster
+from soak_net import FAILURES, ViolationError, retry
 
 
 @dataclass
@@ -20,43 +18,58 @@ class Register:
     unknown: set[int | None] = field(default_factory=set)
 
 
-def encode(number: int) -> bytes:
-    size = 150_000 if number % 97 == 0 else 2000 if number % 5 == 0 else 40
-    return json.dumps({"n": number, "pad": random.Random(number).randbytes(size).hex()}).encode()
+def encode(client: str, number: int, size: int) -> bytes:
+    return f"{number} {client} ".encode() + random.Random(number).randbytes(size)
 
 
-class Keys:
-    """Uses an HTTP API at a random peer. `path` contains {} for the key."""
+class Keys(Client):
+    """A subclass supplies the protocol. Each request goes to a random peer."""
 
-    may_evict = False
+    keys, may_evict, rushes = 100, False, True
 
-    def __init__(self, cluster: Cluster, name: str, listener: str, path: str) -> None:
-        self.cluster, self.name, self.listener, self.path = cluster, name, listener, path
-        self.registers = [Register() for _ in range(KEYS)]
+    def __init__(self, cluster: Cluster, name: str) -> None:
+        super().__init__(cluster, name, "reads", "large reads", "writes")
+        self.registers = [Register() for _ in range(self.keys)]
         self.writes = 0
 
-    def request(self, method: str, key: int, body: bytes | None = None) -> bytes | None:
-        status, reply = fetch(self.cluster.any().port[self.listener], method,
-                              self.path.format(key), body)
+    def size(self, key: int, number: int) -> int:
+        """A value of 32 KiB or more is stored outside RocksDB, in a volume."""
+        return 300_000 if number % 97 == 0 else 33_000 if number % 7 == 0 else \
+            4000 if number % 5 == 0 else 80
+
+    def value(self, key: int, number: int) -> bytes:
+        return encode(self.name, number, self.size(key, number))
+
+    def request(self, method: str, key: int, body: bytes | None = None) -> Any:
+        """Returns None for a GET of an absent key."""
+        raise NotImplementedError
+
+    def fetch(self, listener: str, method: str, path: str, body: bytes | None,
+              token: str | None = None) -> bytes | None:
+        peer = self.cluster.any()
+        status, reply = peer.fetch(listener, method, path, body, token)
         if status == 404 and method != "PUT":
             return None
         if status > 299:
-            raise ViolationError(f"{self.name}: {method} of {key} got {status} {reply[:300]!r}")
+            raise ViolationError(f"{self.name}: {method} {path} at {peer.name} got {status} "
+                                 f"{reply[:300]!r}")
         return reply
 
     def check(self, key: int) -> bool:
         value, register = self.request("GET", key), self.registers[key]
-        number = None if value is None else json.loads(value)["n"]
-        if number is not None and value != encode(number):
-            raise ViolationError(f"{self.name}: key {key} is corrupt")
+        number = None if value is None else int(value.partition(b" ")[0])
+        if number is not None and value != self.value(key, number):
+            raise ViolationError(f"{self.name}: key {key} is corrupt: {value[:40]!r}")
         if number != register.acknowledged and number not in register.unknown \
                 and not (number is None and self.may_evict):
             raise ViolationError(f"{self.name}: key {key} is {number}, but it is {register}")
-        self.cluster.counts[f"{self.name} reads"] += 1
+        self.count("reads")
+        if value and len(value) >= 32768:
+            self.count("large reads")
         return True
 
     def step(self) -> None:
-        key = random.randrange(KEYS)
+        key = random.randrange(self.keys)
         self.check(key)  # so no acknowledged write is replaced unchecked
         self.writes += 1
         register, number = self.registers[key], None if random.random() < 0.2 else self.writes
@@ -64,16 +77,40 @@ class Keys:
             if number is None:
                 self.request("DELETE", key)
             else:
-                self.request("PUT", key, encode(number))
+                self.request("PUT", key, self.value(key, number))
         except FAILURES:
             register.unknown.add(number)
             raise
         register.acknowledged = number
-        self.cluster.counts[f"{self.name} writes"] += 1
+        self.count("writes")
 
     def finish(self) -> None:
-        for key in range(KEYS):
+        for key in range(self.keys):
             retry(f"{self.name}: read", partial(self.check, key))
+
+
+class HttpKeys(Keys):
+    """`path` contains {} for the key."""
+
+    def __init__(self, cluster: Cluster, name: str, listener: str, path: str) -> None:
+        super().__init__(cluster, name)
+        self.listener, self.path = listener, path
+
+    def request(self, method: str, key: int, body: bytes | None = None) -> Any:
+        return self.fetch(self.listener, method, self.path.format(key), body)
+
+
+def redis_request(link: Any, method: str, key: int, body: bytes | None, **options: int) -> Any:
+    if method == "PUT":
+        return link.set(key, body, **options)
+    return link.get(key) if method == "GET" else link.delete(key)
+
+
+class RedisKeys(Keys):
+    """Uses the namespace that has the client's name."""
+
+    def request(self, method: str, key: int, body: bytes | None = None) -> Any:
+        return redis_request(self.cluster.any().redis(self.name), method, key, body)
 
 
 class Cache(Keys):
@@ -82,10 +119,7 @@ class Cache(Keys):
     may_evict = True
 
     def request(self, method: str, key: int, body: bytes | None = None) -> Any:
-        with self.cluster.any().redis("cache") as link:
-            if method == "PUT":
-                return link.set(key, body, ex=600)
-            return link.get(key) if method == "GET" else link.delete(key)
+        return redis_request(self.cluster.any().redis(self.name), method, key, body, ex=600)
 
 
 def serve_notes(cluster: Cluster) -> None:
@@ -98,8 +132,8 @@ def serve_notes(cluster: Cluster) -> None:
             if self.path == "/health":
                 return 200, b"ok"
             try:
-                status, reply = fetch(cluster.any().port["http"], self.command,
-                                      "/v1/kv" + self.path, body or None)
+                status, reply = cluster.any().fetch("http", self.command, "/v1/kv" + self.path,
+                                                    body or None)
             except FAILURES as error:
                 return 503, str(error).encode()
             return 200 if status < 300 else status, reply
