@@ -109,6 +109,22 @@ TEST(test_sync_keeps_scheduled_jobs)
     expect("gossamer file ls -r mixed | cut -d' ' -f1 | xargs", 0, "PATH .cron/j a\n");
 }
 
+TEST(test_sync_keeps_keys_that_are_not_files)
+{
+    expect("mkdir only && echo 1 >only/a && gossamer file put only/a shared/old && "
+           "gossamer set shared/setting on && gossamer file sync only shared --delete",
+           0, "kept setting, because it is a key");
+    expect("gossamer file ls shared | cut -d' ' -f1 | xargs", 0, "PATH a setting\n");
+}
+
+TEST(test_a_pipe_that_shrinks_a_file_gets_a_warning)
+{
+    expect("seq 100 | gossamer file put - dumps/db 2>&1 | grep -c warning", 1, "0\n");
+    expect("seq 90 | gossamer file put - dumps/db 2>&1 | grep -c warning", 1, "0\n");
+    expect("echo 1 | gossamer file put - dumps/db", 0, "warning: 2 bytes replaced a file of 261");
+    expect("true | gossamer file put - dumps/db", 0, "warning: 0 bytes replaced a file of 2;");
+}
+
 TEST(test_sync_suggests_no_retry_after_a_permanent_error)
 {
     expect("gossamer namespaces set brief conflict=strong ttl=1h && mkdir large && "

@@ -34,6 +34,36 @@ static int put_name(const struct cli *cli, struct file_name *name)
                    : CLI_DONE;
 }
 
+/* Returns the size of the file that the data of a pipe would replace, and otherwise 0. */
+static json_int_t put_size_replaced(struct file_client *client, const struct file_name *name,
+                                    int fd)
+{
+    char url[CLI_URL_MAX];
+    cli_reply_auto reply = {0};
+    json_auto_t *page = NULL;
+    const json_t *first;
+    struct stat about;
+
+    if (fstat(fd, &about) != 0 || !S_ISFIFO(about.st_mode))
+        return 0;
+    cli_file_list_url(name, false, "", url);
+    if (cli_file_try(client, &(struct cli_request){.method = "GET", .path = url}, &reply) == 200)
+        page = cli_reply_parse(&reply);
+    first = json_array_get(json_object_get(page, "files"), 0);
+    return cli_has_text(first, "path", name->path) ? cli_integer(first, "size") : 0;
+}
+
+/* The end of a pipe looks the same whether its writer has finished or failed. */
+static void put_warn_if_shrunk(const json_t *file, json_int_t before)
+{
+    if (2 * cli_integer(file, "size") < before)
+        fprintf(stderr,
+                "warning: %lld bytes replaced a file of %lld; check that the program which wrote "
+                "them succeeded\nhint: in a bucket with history, `gossamer file get --at TIME` "
+                "reads the earlier file\n",
+                cli_integer(file, "size"), before);
+}
+
 int cli_file_put(struct cli *cli)
 {
     const char *source = cli->arguments[0];
@@ -42,6 +72,7 @@ int cli_file_put(struct cli *cli)
     struct file_name name;
     struct stat about;
     json_auto_t *file = NULL;
+    json_int_t before;
     int fd, code = cli_file_begin(&client, cli, cli->arguments[1], &name);
 
     if (code == CLI_DONE && !is_input && stat(source, &about) == 0 && S_ISDIR(about.st_mode))
@@ -57,12 +88,14 @@ int cli_file_put(struct cli *cli)
     if (isatty(fd))
         fputs("Type the content, then press Enter and Ctrl-D.\n", stderr);
     client.type = cli_file_type(source);
+    before = put_size_replaced(&client, &name, fd);
     code = cli_file_upload(&client, &name, fd, &file);
     if (!is_input)
         close(fd);
-    if (code == CLI_DONE)
-        return file_report(cli, "uploaded", &name, file);
-    return code;
+    if (code != CLI_DONE)
+        return code;
+    put_warn_if_shrunk(file, before);
+    return file_report(cli, "uploaded", &name, file);
 }
 
 /* --- get */

@@ -281,6 +281,19 @@ static int sync_delete(struct file_client *client, void *context, const json_t *
     return sync_note(sync, sync->deleted, path, code);
 }
 
+/* Returns why --delete keeps an entry of the listing, or NULL. Only the entity tag of a value that
+ * another API has written ends with "-0". */
+static const char *sync_why_kept(const json_t *file)
+{
+    const char *parts = strchr(cli_file_text(file, "etag"), '-');
+
+    if (slice_has_prefix(slice_text(cli_file_text(file, "path")), slice_text(CRON_PREFIX)))
+        return CRON_PREFIX " holds scheduled jobs";
+    return parts && strcmp(parts, "-0") == 0
+               ? "it is a key that was not stored as a file; `gossamer file rm` deletes it"
+               : NULL;
+}
+
 /* Finds the files that only the destination has, and asks for confirmation. */
 static int sync_plan_deletes(struct sync *sync)
 {
@@ -292,10 +305,10 @@ static int sync_plan_deletes(struct sync *sync)
     json_object_foreach (destination, path, value) {
         if (json_object_get(source, path) || sync_is_special(sync, path))
             continue;
-        if (slice_has_prefix(slice_text(cli_file_text(value, "path")), slice_text(CRON_PREFIX))) {
+        if (sync_why_kept(value)) {
             fputs("note: kept ", stderr);
             cli_plain(stderr, slice_text(path), false);
-            fputs(", because " CRON_PREFIX " holds scheduled jobs\n", stderr);
+            fprintf(stderr, ", because %s\n", sync_why_kept(value));
         } else {
             (void)json_object_set_new_nocheck(sync->extra, path, json_true());
         }
