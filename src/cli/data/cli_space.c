@@ -385,6 +385,22 @@ static int space_send(const struct cli *cli, const char *path, json_t *patch)
     return code;
 }
 
+/* A ttl on _default reaches data whose clients never asked for an expiry. */
+static int space_confirm_default_ttl(const struct cli *cli, const json_t *patch)
+{
+    static const char effect[] =
+        "every namespace without a ttl of its own inherits this one, so Redis keys, Consul keys "
+        "and small files that are written from now on expire too";
+    const char *ttl = cli_string(patch, "ttl");
+
+    if (strcmp(cli->arguments[0], "_default") != 0 || !ttl || strcmp(ttl, "none") == 0)
+        return CLI_DONE;
+    if (cli_is_asked(cli))
+        return cli_consent(cli, "Note that %s.", effect);
+    fprintf(stderr, "warning: %s\n", effect);
+    return CLI_DONE;
+}
+
 int cli_space_set(struct cli *cli)
 {
     char path[CLI_URL_MAX];
@@ -395,6 +411,8 @@ int cli_space_set(struct cli *cli)
         if (!space_change(patch, cli->arguments[i]))
             code = cli_fail(CLI_USAGE, cli->command->example, "expected NAME=VALUE, got \"%s\"",
                             cli->arguments[i]);
+    if (code == CLI_DONE)
+        code = space_confirm_default_ttl(cli, patch);
     if (code == CLI_DONE)
         code = space_send(cli, path, patch);
     return code;

@@ -62,3 +62,23 @@ TEST(test_peers_count)
     unsetenv("GOSSAMER_TOKEN");
     stub_close(&stub);
 }
+
+TEST(test_a_ttl_on_the_defaults_is_confirmed)
+{
+    struct stub stub;
+    struct told told;
+
+    stub_override = (struct stub_override){"PATCH /v1/namespaces/", "200 OK", "{}", NULL};
+    stub_open(&stub);
+    tool_asked(&told, "n\n", "namespaces", "set", "_default", "ttl=1h", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_FAILURE);
+    assert_has(told.err, "Redis keys");
+    tool(&told, "namespaces", "set", "_default", "ttl=1h", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_DONE);
+    assert_has(told.err, "warning: every namespace without a ttl");
+    tool(&told, "namespaces", "set", "_default", "ttl=none", "--addr", stub.addr, NULL);
+    assert_null(strstr(told.err, "warning"));
+    tool(&told, "namespaces", "set", "app", "ttl=1h", "--addr", stub.addr, NULL);
+    assert_null(strstr(told.err, "warning"));
+    stub_close(&stub);
+}
