@@ -2,8 +2,11 @@
  * agents carry it out (cli_plan_agent.c). */
 #include "cli_backup.h"
 
+#include <libgen.h>
+#include <linux/magic.h>
 #include <sodium.h>
 #include <stdlib.h>
+#include <sys/vfs.h>
 
 #include "cli_s3.h"
 
@@ -129,6 +132,26 @@ static int plan_replace(const struct cli *cli, json_t *plan)
     return code;
 }
 
+/* Returns whether a directory, or its nearest existing parent, is on a file system that only this
+ * machine can reach. An unknown type counts as shared. */
+static bool plan_is_local(const char *directory)
+{
+    static const uint32_t local[] = {EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC,
+                                     F2FS_SUPER_MAGIC, TMPFS_MAGIC,     OVERLAYFS_SUPER_MAGIC,
+                                     0x2fc12fc1 /* ZFS */};
+    char path[PATH_MAX], *at = path;
+    struct statfs about;
+
+    snprintf(path, sizeof(path), "%s", directory);
+    for (; statfs(at, &about) != 0; at = dirname(at))
+        if (strlen(at) <= 2)
+            return false;
+    for (size_t i = 0; i < sizeof(local) / sizeof(local[0]); i++)
+        if ((uint32_t)about.f_type == local[i])
+            return true;
+    return false;
+}
+
 int cli_plan_set(struct cli *cli)
 {
     const char *keep = cli->options[OPTION_KEEP];
@@ -153,6 +176,11 @@ int cli_plan_set(struct cli *cli)
         return cli_fail(
             CLI_USAGE, "if the endpoint is another cluster with the same key, add --force",
             "AWS_ACCESS_KEY_ID is a key of this cluster, which cannot hold its own backups");
+    if (cli->arguments[0][0] == '/' && plan_is_local(cli->arguments[0]))
+        fputs("warning: this directory is on a local disk, so a backup is lost with the machine "
+              "that took it, and the newest may be on any machine; use a network file system or "
+              "s3://BUCKET/PREFIX\n",
+              stderr);
     return plan_replace(cli, plan);
 }
 

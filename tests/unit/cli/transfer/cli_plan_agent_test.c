@@ -40,3 +40,17 @@ TEST(an_attempt_that_is_dated_in_the_future_suspends_no_backup)
 {
     assert_true(is_due(DAY "12:00:00Z", "1", "ok", "2036-01-01T00:00:00Z"));
 }
+
+TEST(a_local_destination_gets_a_warning)
+{
+    static const char *const destinations[] = {"/dev/shm/not/yet/there", "s3://bucket/prefix"};
+    struct stub stub;
+    struct told told;
+
+    stub_open(&stub);
+    for (unsigned i = 0; i < 2; i++) {
+        tool(&told, "backups", "set", destinations[i], "--addr", stub.addr, NULL);
+        assert_int_equal(strstr(told.err, "is on a local disk") != NULL, i == 0);
+    }
+    stub_close(&stub);
+}
