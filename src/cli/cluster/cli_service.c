@@ -3,7 +3,10 @@
 #include "cli_room.h"
 #include "cli_service_outage.h"
 
+#include <stdlib.h>
 #include <unistd.h>
+
+#include "hash.h"
 
 #define WAIT_S 5     /* of one question for changes; below the usual --timeout */
 #define LOOKS_MAX 4u /* at a new instance, a second each: until its checks say something */
@@ -460,6 +463,54 @@ static void service_look(const struct cli *cli, const json_t *added)
                 cli->arguments[0]);
 }
 
+/* Returns whether a network such as 10.0.0.0/8, or a single address, contains `address`. */
+static bool service_network_has(const char *network, const struct address *address)
+{
+    size_t size = strcspn(network, "/");
+    unsigned long bits = network[size] ? strtoul(network + size + 1, NULL, 10) : ULONG_MAX;
+    struct address first;
+
+    if (!address_parse_host(slice_of(network, size), &first) || first.family != address->family)
+        return false;
+    for (size_t i = 0; i < bits && i < 8 * sizeof(first.ip); i++)
+        if ((first.ip[i / 8] ^ address->ip[i / 8]) & (0x80 >> i % 8))
+            return false;
+    return true;
+}
+
+/* Returns whether the peer is known to refuse connections to an IP address (see host_reach.c). */
+static bool service_is_out_of_reach(const struct cli *cli, const struct address *address)
+{
+    json_auto_t *config = cli_get_quietly(cli, "/v1/config");
+    json_auto_t *members = cli_get_quietly(cli, "/v1/members");
+    json_t *item,
+        *networks = json_object_get(json_object_get(config, "settings"), "services.check_networks");
+    struct address mesh;
+    size_t at;
+
+    json_array_foreach (json_object_get(networks, "value"), at, item)
+        if (json_is_string(item) && service_network_has(json_string_value(item), address))
+            return false;
+    json_array_foreach (json_object_get(members, "members"), at, item)
+        if (address_parse(slice_text(CLI_TEXT(item, "mesh")), &mesh) &&
+            mesh.family == address->family && memcmp(mesh.ip, address->ip, sizeof(mesh.ip)) == 0)
+            return false;
+    return networks && members;
+}
+
+static void service_warn_reach(const struct cli *cli)
+{
+    const char *text = cli->options[OPTION_ADDRESS];
+    struct address address;
+
+    if (text && address_parse_host(slice_text(text), &address) && !address_is_loopback(&address) &&
+        service_is_out_of_reach(cli, &address))
+        fprintf(stderr,
+                "warning: the proxy and health checks will not connect to %s, because it is not a "
+                "machine of the cluster; add its network to services.check_networks on all peers\n",
+                text);
+}
+
 int cli_service_add(struct cli *cli)
 {
     const char *port = cli->options[OPTION_PORT], *id = cli->options[OPTION_ID];
@@ -486,8 +537,10 @@ int cli_service_add(struct cli *cli)
                    id);
     if (code == CLI_DONE)
         code = cli_answer(cli, &request, &added);
-    if (added)
+    if (added) {
         fprintf(stderr, "%s\n", done);
+        service_warn_reach(cli);
+    }
     if (added && !cli->options[OPTION_NO_WAIT])
         service_look(cli, added);
     return code;

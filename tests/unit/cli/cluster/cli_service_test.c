@@ -126,3 +126,24 @@ TEST(test_of_two_instances_the_peer_says_which)
 }
 
 TEST_FILE(setup, teardown);
+
+TEST(test_an_address_that_the_proxy_refuses_gets_a_warning)
+{
+    static const char *const addresses[] = {"10.0.0.128", "10.0.0.127", "10.1.0.1", "127.0.0.2",
+                                            "db.example"};
+    struct stub strict;
+    struct told told;
+
+    stub_override = (struct stub_override){
+        "GET /v1/config", "200 OK",
+        "{\"settings\":{\"services.check_networks\":{\"value\":[\"10.0.0.0/25\",\"10.1.0.1\"]}}}",
+        NULL};
+    stub_open(&strict);
+    for (unsigned i = 0; i < sizeof addresses / sizeof *addresses; i++) {
+        tool(&told, "service", "add", "again", "--id", "web-80", "--port", "80", "--address",
+             addresses[i], "--no-wait", "--addr", strict.addr, NULL);
+        assert_int_equal(told.code, CLI_DONE);
+        assert_int_equal(strstr(told.err, "will not connect to") != NULL, i == 0);
+    }
+    stub_close(&strict);
+}
