@@ -240,6 +240,11 @@ static int forget_send(const struct cli *cli, const json_t *member, const struct
                                         "has the cluster key; rotate that key with `gossamer keys`"
                                       : "forgotten: other peers are taking over its data",
                           &reply);
+    if (code == CLI_DONE && cli->options[OPTION_FORCE] && !is_expelled)
+        fprintf(stderr,
+                "warning: if this peer returns, it brings back its old writes, even after `restore "
+                "--replace`; to prevent that, run `gossamer forget --revoke %.64s`\n",
+                id);
     return code;
 }
 

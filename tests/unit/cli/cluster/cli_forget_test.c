@@ -78,3 +78,19 @@ TEST(test_a_peer_that_cannot_list_them_still_forgets)
     assert_has(run.out, "\"stale_keys_complete\":false");
     stub_close(&stub);
 }
+
+TEST(test_force_suggests_revoke)
+{
+    struct stub stub;
+    struct told run;
+
+    stub_large = refuse;
+    stub_override = (struct stub_override){"DELETE /v1/members/", "200 OK", "{}", NULL};
+    stub_open(&stub);
+    tool(&run, "forget", PEER, "--force", "--yes", "--addr", stub.addr, NULL);
+    assert_has(run.err, "run `gossamer forget --revoke 9cdc5739");
+    tool(&run, "forget", PEER, "--force", "--revoke", "--yes", "--addr", stub.addr, NULL);
+    assert_int_equal(run.code, CLI_DONE);
+    assert_null(strstr(run.err, "if this peer returns"));
+    stub_close(&stub);
+}
