@@ -56,7 +56,8 @@ install: all $(MANUAL) $(CLIENT)/libgossamer.a ## programs, unit, pages, complet
 		{ systemd-sysusers '$(PREFIX)/lib/sysusers.d/gossamer.conf' && systemctl daemon-reload; }
 	@echo 'installed below $(DESTDIR)$(PREFIX); settings: $(DESTDIR)$(ETC)/gossamer'
 
-deb: all $(MANUAL) ## a Debian package, build/gossamer_*.deb
+deb: deps-build ## a Debian package, build/gossamer_*.deb
+	@$(SELF) all $(MANUAL)
 	@.ci/deps debhelper build-essential
 	@rm -rf $(DEB) && mkdir -p $(DEB)/gossamer && cp -r configs/debian $(DEB)/gossamer/debian
 	@sed -i 's/@BUILD_DEPENDS@/$(BUILD_DEPENDS)/' $(DEB)/gossamer/debian/control
