@@ -437,8 +437,8 @@ int cli_rewrite(const struct cli *cli, const struct cli_request *request, const 
 /* cli_route_options sets the fields of `route` for the options on the command line. It returns an
  * exit code, and has printed the error unless that is CLI_DONE. */
 int cli_route_options(const struct cli *cli, const char *host, json_t *route);
-/* cli_route_warn_https warns if the peer lacks a setting that --https needs. */
-void cli_route_warn_https(const struct cli *cli);
+/* cli_route_warn_https warns if the peer lacks a setting that --https needs for `host`. */
+void cli_route_warn_https(const struct cli *cli, const char *host);
 /* cli_route_user_add adds USER:PASSWORD to the object `users`, with the password as a hash. */
 int cli_route_user_add(json_t *users, struct slice entry);
 /* cli_route_option_field returns the names of those fields by index, and NULL after the last. */

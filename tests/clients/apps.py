@@ -258,6 +258,28 @@ def test_many_applications_get_their_own_keyspace_events(c, shop, blog):
     assert b"cannot change its application" in tracking("AUTH", blog.token)
 
 
+def test_a_host_with_a_certificate_needs_no_acme(c, *_):
+    def is_warned(host):
+        said = c.run("route", "add", host, "web", "--https", "--id", "secure").stderr
+        c.run("route", "rm", "secure")
+        return "orders no certificate" in said
+
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+                    "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=a.test", "-addext",
+                    "subjectAltName=DNS:a.test,DNS:*.b.test", "-keyout", c.folder / "web.key",
+                    "-out", c.folder / "web.crt"], check=True, capture_output=True)
+    c.run("cert", "add", c.folder / "web.crt", c.folder / "web.key")
+    assert not is_warned("a.test") and not is_warned("www.b.test")
+    assert is_warned("b.test") and is_warned("www.a.test")
+    c.run("cert", "rm", "a.test")
+    c.run("cert", "rm", "*.b.test")
+
+
+def test_celery_gets_a_hint(c, *_):
+    assert "ssl_cert_reqs=required" in c.run("app", "add", "tasks").stderr
+    c.run("app", "rm", "tasks", "--yes")
+
+
 def test_a_route_leads_to_s3(c, _, blog):
     c.run("route", "add", "files.example", "_s3", "--cache", "8MB")
     link = urllib.parse.urlsplit(blog.s3("http://files.example").generate_presigned_url(

@@ -32,6 +32,8 @@ static int app_print_environment(const struct cli *cli, const char *end, const j
         fputs("the URLs name 127.0.0.1; for an application without a peer on its machine, use "
               "--address\n",
               stderr);
+    if (strncmp(CLI_TEXT(json_object_get(json, "environment"), "REDIS_URL"), "rediss:", 7) == 0)
+        fputs("for Celery, append ?ssl_cert_reqs=required to REDIS_URL\n", stderr);
     return code;
 }
 

@@ -125,6 +125,8 @@ int cli_cert_add(struct cli *cli)
         cli_plain_line(stderr, "stored the certificate for ",
                        slice_of(json_string_value(name), json_string_length(name)));
     }
+    if (json)
+        fputs("note: the other peers start to serve it within a few seconds\n", stderr);
     return code;
 }
 

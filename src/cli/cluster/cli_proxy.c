@@ -240,7 +240,26 @@ static bool route_setting_is_empty(const json_t *config, const char *name)
     return setting && json_array_size(value) + json_string_length(value) == 0;
 }
 
-void cli_route_warn_https(const struct cli *cli)
+/* Returns whether a certificate that `cert add` stored covers a host, by name or by wildcard. */
+static bool route_has_certificate(const struct cli *cli, const char *host)
+{
+    json_auto_t *json = cli_get_quietly(cli, "/v1/certificates");
+    const char *parent = host + strcspn(host, ".");
+    json_t *cert;
+    size_t at;
+
+    json_array_foreach (json_object_get(json, "certificates"), at, cert) {
+        const char *name = cli_string(cert, "name");
+
+        if (name && cli_has_text(cert, "source", "manual") &&
+            !cli_has_text(cert, "state", "expired") &&
+            (name[0] == '*' ? strcasecmp(name + 1, parent) : strcasecmp(name, host)) == 0)
+            return true;
+    }
+    return false;
+}
+
+void cli_route_warn_https(const struct cli *cli, const char *host)
 {
     json_auto_t *config = NULL;
 
@@ -249,7 +268,7 @@ void cli_route_warn_https(const struct cli *cli)
         return;
     if (route_setting_is_empty(config, "proxy.tls_listen"))
         fputs("warning: this peer serves no HTTPS, because proxy.tls_listen is not set\n", stderr);
-    if (route_setting_is_empty(config, "acme.directory"))
+    if (route_setting_is_empty(config, "acme.directory") && !route_has_certificate(cli, host))
         fputs("warning: this peer orders no certificate, because acme.directory is not set\n",
               stderr);
 }
@@ -286,7 +305,7 @@ static void route_warn(const struct cli *cli)
     json_auto_t *json = NULL;
     json_t *instances;
 
-    cli_route_warn_https(cli);
+    cli_route_warn_https(cli, cli->arguments[0]);
     if (path && strchr(path, '*'))
         fprintf(stderr,
                 "warning: * in a path is not a wildcard; `--path /api` already matches /api/x\n");

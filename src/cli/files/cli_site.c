@@ -141,7 +141,7 @@ int cli_site_publish(const struct cli *cli, const char *folder, const char *host
     if (code == CLI_DONE)
         code = deploy_run(&site, root, paths, &marker);
     if (code == CLI_DONE)
-        cli_route_warn_https(cli);
+        cli_route_warn_https(cli, site.host);
     json_decref(site.options);
     json_decref(marker.json);
     json_decref(site.route);

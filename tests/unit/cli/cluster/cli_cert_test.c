@@ -96,6 +96,7 @@ TEST(test_add)
     add(KEY CERT);
     assert_int_equal(told.code, CLI_DONE);
     assert_has(told.err, "stored the certificate for a.example\n");
+    assert_has(told.err, "other peers start to serve it");
     refused("", "is empty");
     refused(CERT, "contains no PEM private key");
     refused(KEY, "contains no PEM certificate");
