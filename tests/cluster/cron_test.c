@@ -329,6 +329,10 @@ TEST(test_tokens)
     await("gossamer cron list s/mine --token-file mine | grep ' ok '");
     expect("gossamer cron list --token-file reader", 0, "s/mine");
     assert_int_equal(proc_end(runner, SIGINT), 0);
+    runner = spawn("revoked", "exec gossamer cron s/mine" EACH_SECOND "--token-file mine -- true");
+    await("grep 'next run' revoked");
+    expect("gossamer token revoke mine --token-file ops", 0, "");
+    assert_int_equal(proc_wait(runner, 60000), 7);
 }
 
 FIXTURE(cron_up)

@@ -15,6 +15,7 @@
 #define POLL_MS 10000           /* between reads of the record while no tick is due */
 #define RETRY_MS 1000           /* after a failure, or while another runner holds the lock */
 #define REPORT_TRIES 3          /* to store a result before the lock is released */
+#define REFUSALS_MAX 3          /* 401s in a row from each peer before the runner exits */
 #define RECORD_TTL "?ttl=3650d" /* the longest possible; it overrides the namespace's ttl */
 
 /* The state of this process. */
@@ -32,9 +33,10 @@ struct cron {
     struct cron_schedule schedule; /* of `job` */
     char etag[48];                 /* of `job`; empty if there is no record */
     int64_t now;                   /* the cluster's time at that read */
-    long logged;    /* the HTTP status of the last logged failure; 0: no reply; -1: none */
-    bool is_joined; /* the job exists, and its settings were accepted */
-    int exit_code;  /* nonzero after a fatal error */
+    long logged;       /* the HTTP status of the last logged failure; 0: no reply; -1: none */
+    unsigned refusals; /* responses with status 401 since any other response */
+    bool is_joined;    /* the job exists, and its settings were accepted */
+    int exit_code;     /* nonzero after a fatal error */
 };
 
 static volatile sig_atomic_t cron_is_stopping;
@@ -65,7 +67,8 @@ static void cron_sleep(int64_t ms)
 /* --- the record */
 
 /* Sends a request, with failover. Returns its status if that is 2xx or the expected one. Otherwise
- * it logs the failure once and returns 0. A refusal is fatal only at startup. */
+ * it logs the failure once and returns 0. After startup, only a token that the peers keep refusing
+ * is fatal. */
 static long cron_ask(struct cron *cron, const struct cli_request *request, const char *query,
                      struct cli_reply *reply)
 {
@@ -73,6 +76,7 @@ static long cron_ask(struct cron *cron, const struct cli_request *request, const
     long status = cli_lock_ask(&cron->lock, request, query, timeout_ms, reply) ? 0 : reply->status;
     bool is_expected = status && (status / 100 == 2 || status == request->expected);
 
+    cron->refusals = status == 401 ? cron->refusals + 1 : status ? 0 : cron->refusals;
     /* A read supplies the time, and a wrong one would run ticks early or skip them. */
     if (is_expected && !(reply->clock[0] && strcmp(request->method, "GET") == 0))
         return status;
@@ -89,6 +93,9 @@ static long cron_ask(struct cron *cron, const struct cli_request *request, const
             cli_exit_of_status(status), NULL,
             "a runner needs a strong namespace, and read and write access to the prefix %.*s",
             (int)(strlen(cron->lock_name) - strlen(CRON_LOCK_SUFFIX)), cron->lock_name);
+    if (cron->refusals >= REFUSALS_MAX * cron->lock.peer_count)
+        cron->exit_code = cli_fail(CLI_REFUSED, "start the runner again with a valid token",
+                                   "the peers no longer accept this runner's token");
     cron->logged = status;
     cron->lock.peer = (cron->lock.peer + 1) % cron->lock.peer_count;
     return 0;
