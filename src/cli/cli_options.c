@@ -26,8 +26,7 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
                         "causal context (ETag) of the values that this write replaces"},
     [OPTION_METHOD] = {"method", 'X', "METHOD", "HTTP method (default GET)"},
     [OPTION_DATA] = {"data", 'd', "TEXT", "request body"},
-    [OPTION_FORCE] = {"force", 0, NULL,
-                      "proceed even if peers lack an encryption key, or most peers are down"},
+    [OPTION_FORCE] = {"force", 0, NULL, "skip a safety check; the help of each command says which"},
     [OPTION_REPLACE] = {"replace", 0, NULL,
                         "overwrite existing keys (restore), or keep the last duplicate (import)"},
     [OPTION_WATCH] = {"watch", 0, NULL, "keep refreshing the output"},
@@ -90,7 +89,8 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
                        "let other peers store the write temporarily if replicas are down"},
     [OPTION_PORT] = {"port", 0, "N", "port of the instance"},
     [OPTION_ADDRESS] = {"address", 0, "HOST",
-                        "address of the instance (default: the peer's address)"},
+                        "address of the instance (service add), of this machine (init, join) or "
+                        "of the peer (app)"},
     [OPTION_ID] =
         {"id", 0, "ID",
          "id of the instance or route to add or replace (for an instance, NAME-PORT by default)"},
@@ -214,6 +214,8 @@ static const struct {
     enum cli_option option;
     const char *command, *value, *help;
 } option_meanings[] = {
+    {OPTION_ADDRESS, "service add", "HOST",
+     "address of the instance (default: the peer's address)"},
     {OPTION_ADDRESS, "init", "IP", "address at which other peers reach this machine"},
     {OPTION_ADDRESS, "join", "IP", "address at which other peers reach this machine"},
     {OPTION_ADDRESS, "app add", "HOST", APP_ADDRESS_HELP},
