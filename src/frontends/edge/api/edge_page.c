@@ -181,6 +181,11 @@ static void edge_ready_refuse(struct edge_answer *answer, const struct result *r
     if (failed)
         edge_fault_set(&fault, result->view.cluster->is_draining ? PROBLEM_DRAINING : fault.problem,
                        failed->bad, NULL);
+    if (failed && strcmp(failed->name, "quorum") == 0)
+        edge_fault_hint(&fault,
+                        "this check can fail on all peers at once, so point load balancers at "
+                        "/readyz?exclude=quorum",
+                        NULL);
     edge_answer_fault(answer, &fault, NULL);
 }
 

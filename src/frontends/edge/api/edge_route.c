@@ -645,6 +645,19 @@ static bool edge_route_is_part(const struct edge_call *call)
            !edge_range_is_whole(call->head->fields[EDGE_FIELD_CONTENT_RANGE]);
 }
 
+/* Old Consul clients send their token only in the URL. Other routes use `token` for locks. */
+static enum edge_verdict edge_route_unauthorized(struct edge_call *call)
+{
+    struct slice rest = call->head->query;
+
+    while (call->site && call->fault->problem == PROBLEM_UNAUTHENTICATED && rest.size > 0)
+        if (slice_has_prefix(text_split(&rest, '&'), slice_text("token=")))
+            return edge_call_fault(call, PROBLEM_UNAUTHENTICATED,
+                                   "?token= is ignored, because URLs end up in logs; send the "
+                                   "header `Authorization: Bearer TOKEN`");
+    return VERDICT_FAULT;
+}
+
 enum edge_verdict edge_route_call(struct edge_call *call)
 {
     if (call->site && call->site->is_self_routing) {
@@ -674,7 +687,7 @@ enum edge_verdict edge_route_call(struct edge_call *call)
         return VERDICT_FAULT;
     }
     if (!edge_auth_call(call))
-        return VERDICT_FAULT;
+        return edge_route_unauthorized(call);
     if (call->site || !call->route->later)
         return edge_auth_reach(call, call->route->build(call));
     if (!edge_route_promises(call))

@@ -145,6 +145,7 @@ TEST(test_ready)
     cluster.is_recovering = cluster.is_read_only = true;
     result.status = STATUS_UNREACHABLE;
     assert_has(ask("GET /readyz", &result), "quorum missing");
+    assert_has(ask("GET /readyz", &result), "/readyz?exclude=quorum");
     reply = ask("GET /readyz?exclude=quorum&verbose", &result);
     assert_has(reply, "HTTP/1.1 200 ");
     assert_has(reply, "[-]store is recovering");

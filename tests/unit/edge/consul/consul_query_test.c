@@ -62,6 +62,8 @@ TEST(test_tokens)
     assert_has(client_take(&guarded.client), "HTTP/1.1 401 ");
     assert_false(client_ask(&guarded.client, "GET /v1/catalog/nodes", "X-Consul-Token: no\r\n"));
     assert_has(client_take(&guarded.client), "HTTP/1.1 401 ");
+    assert_false(client_ask(&guarded.client, "GET /v1/catalog/nodes?dc=a&token=t", ""));
+    assert_has(client_take(&guarded.client), "?token= is ignored");
     (void)snprintf(field, sizeof field, "X-Consul-Token: %s\r\n", token);
     assert_true(client_ask(&guarded.client, "GET /v1/catalog/nodes", field));
     (void)consul_done(&guarded, STATUS_OK);
