@@ -1,6 +1,7 @@
 #include "host_config.h"
 
 #include <errno.h>
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -156,6 +157,19 @@ static size_t host_tags_size(const struct host_value *value)
     return size;
 }
 
+/* Commands read kB, MB, GB and TB as powers of 1,000, and settings as powers of 1,024. */
+static void host_warn_decimal_unit(struct host_config *config, const struct host_setting *setting,
+                                   const char *text, const struct host_place *place)
+{
+    const char *unit = text + strspn(text, "0123456789 ");
+
+    if ((setting->kind == KIND_SIZE || setting->kind == KIND_RATE) && unit[0] &&
+        (unit[1] == 'B' || unit[1] == 'b'))
+        host_problem(&config->problems, HOST_WARNING, place,
+                     "%s: %.2s means %ciB here, a power of 1,024; write that unit instead",
+                     setting->key, unit, toupper((unsigned char)unit[0]));
+}
+
 void host_config_add(struct host_config *config, int id, const char *text,
                      const struct host_place *place)
 {
@@ -176,6 +190,7 @@ void host_config_add(struct host_config *config, int id, const char *text,
                      setting->key, TAGS_SIZE_MAX);
         return;
     }
+    host_warn_decimal_unit(config, setting, text, place);
     host_value_text(setting, text, value->number, word);
     value->items[value->count] = strdup(word[0] != 0 ? word : text);
     ensure(value->items[value->count] != NULL);

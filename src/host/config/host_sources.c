@@ -7,6 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "bounds.h"
+#include "hash.h"
 #include "host_yaml.h"
 #include "os/host_file.h"
 
@@ -173,6 +175,37 @@ static void host_config_agree(struct host_config *config)
                      host_config_text(config, SETTING_SERVICES_SCALE_HIGH));
 }
 
+static void host_warn_tags(struct host_config *config)
+{
+    const struct host_value *tags = &config->values[SETTING_NODE_TAGS];
+    const size_t most = TAGS_SIZE_MAX - sizeof "etcd=https://[]:65535" - 39; /* IPv6 in full */
+    size_t size = 0;
+
+    for (unsigned i = 0; i < tags->count; i++)
+        size += 1 + strlen(tags->items[i]);
+    if (config->values[SETTING_ETCD_LISTEN].count > 0 && size > most)
+        host_problem(&config->problems, HOST_WARNING, &(struct host_place){.source = tags->from},
+                     "node.tags: more than %zu bytes may leave no space to announce etcd.listen, "
+                     "so this peer may be missing from etcd's member list",
+                     most);
+}
+
+static void host_warn_public_dns(struct host_config *config)
+{
+    const struct host_value *listen = &config->values[SETTING_DNS_LISTEN];
+    struct host_endpoint endpoint;
+    char why[HOST_WHY_SIZE];
+
+    for (unsigned i = 0; i < listen->count; i++)
+        if (host_endpoint_parse(listen->items[i], &endpoint, why) && !endpoint.path[0] &&
+            !address_is_loopback_or_private(&endpoint.address))
+            host_problem(&config->problems, HOST_WARNING,
+                         &(struct host_place){.source = listen->from},
+                         "dns.listen: if the Internet can reach %s, anyone can look up the "
+                         "services and use this peer to amplify traffic; use a private address",
+                         listen->items[i]);
+}
+
 void host_config_read(struct host_config *config, const struct host_args *args, char **environment)
 {
     config->file = host_config_source(config, args->config ? args->config : FILE_DEFAULT);
@@ -180,6 +213,8 @@ void host_config_read(struct host_config *config, const struct host_args *args, 
     host_environment_apply(config, environment);
     host_args_apply(args, config);
     host_config_agree(config);
+    host_warn_tags(config);
+    host_warn_public_dns(config);
 }
 
 bool host_config_gather(struct host_config *config, const struct host_args *args,
