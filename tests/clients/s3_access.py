@@ -254,7 +254,7 @@ def test_only_a_privileged_key_erases_the_operators_history(c):
 
 
 def test_a_history_is_the_operators_once_the_operator_has_set_it(c):
-    for bucket, changes in ("own", ()), ("raised", ("30d", "forever")), ("again", ("off", "forever")):
+    for bucket, *changes in ["own"], ["raised", "30d", "forever"], ["again", "off", "forever"]:
         c.s3.create_bucket(Bucket=bucket)
         c.s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
         for history in changes:

@@ -371,8 +371,8 @@ def test_a_bucket_over_its_quota_accepts_rules(c):
     c.s3.create_bucket(Bucket="brimful")
     c.s3.put_object(Bucket="brimful", Key="k", Body=bytes(5000))
     c.tool("namespaces", "set", "brimful", "quota_bytes=1024")
-    wait_until("the quota applies",
-               lambda: not succeeds(c.s3.put_object, Bucket="brimful", Key=str(time.time()), Body=b"x"))
+    wait_until("the quota applies", lambda: not succeeds(
+        c.s3.put_object, Bucket="brimful", Key=str(time.time()), Body=b"x"))
     set_rules(c.s3, "brimful", {"Expiration": {"Days": 1}})
     wait_until("the rule has been applied", lambda: not keys(c, "brimful"))
 
