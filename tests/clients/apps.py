@@ -350,6 +350,15 @@ def test_a_backup_brings_the_service_back(c, _, blog):
         assert not re.search("restored (?!indexes)", again), again
 
 
+def test_force_completes_an_add_that_was_interrupted_before_its_token(c, *_):
+    for name in "half", "half_db0", "half_kv":
+        c.run("namespaces", "set", name, "conflict=strong")
+    assert "--force" in c.run("app", "add", "half", code=None).stderr
+    assert c.app("add", "half", "--force").http("PUT", "/v1/kv/half_kv/k", "v")[0] < 300
+    assert "app rotate" in c.run("app", "add", "half", "--force", code=None).stderr
+    c.run("app", "rm", "half", "--yes")
+
+
 def test_a_peer_that_has_lost_its_disk_does_not_found_a_second_cluster(c, *_):
     for _attempt in range(2):
         done = subprocess.run(

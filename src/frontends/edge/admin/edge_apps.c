@@ -74,6 +74,18 @@ static bool app_is_ipv6(struct slice text)
            memchr(colon + 1, ':', text.size - (size_t)(colon + 1 - text.data));
 }
 
+/* Returns whether an application has a valid token. An interrupted `add` may have created all of
+ * its namespaces, but no token. */
+static bool app_has_token(const struct edge *edge, struct slice name)
+{
+    const struct tokens *tokens = edge->config.tokens;
+
+    for (uint32_t i = 0; tokens && i < tokens_count(tokens); i++)
+        if (!tokens_at(tokens, i)->is_revoked && slice_equal(token_app(tokens_at(tokens, i)), name))
+            return true;
+    return false;
+}
+
 /* Returns the state of a request for the application in its path. NULL: call->fault. */
 static struct app_flow *app_begin(struct edge_call *call, bool must_exist)
 {
@@ -86,7 +98,7 @@ static struct app_flow *app_begin(struct edge_call *call, bool must_exist)
                               "begin with a letter, and not end with -");
     if (edge_auth_is_pending(&call->edge->config))
         return edge_call_null(call, PROBLEM_NOT_READY, "the peer has not joined its cluster yet");
-    if (edge_app_exists(call->edge, name) != must_exist) {
+    if (must_exist ? !edge_app_exists(call->edge, name) : app_has_token(call->edge, name)) {
         (void)edge_call_fault(call, must_exist ? PROBLEM_NOT_FOUND : PROBLEM_CONFLICT,
                               must_exist ? "there is no application with this name"
                                          : "an application with this name exists");
