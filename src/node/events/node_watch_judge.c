@@ -22,6 +22,7 @@ struct watch_count {
     uint32_t whole;                  /* and did so since it went live */
     uint32_t known;                  /* those heard that have told all since its cursor */
     uint32_t due;                    /* those that could be heard, and are not yet */
+    uint32_t behind;                 /* those not heard that respond, and are catching up */
     uint64_t heard_hash, whole_hash; /* of the ids in those two sets */
     uint64_t stamp; /* up to which the whole ones have told all, each by its own clock */
 };
@@ -58,6 +59,7 @@ static void watch_count_peer(struct node *node, const struct node_watch *watch, 
     count->listed++;
     if (!tells || (tells != &own && !watch_is_heard(node, watch, tells))) {
         count->due += node_peer_is_reachable(node, id8);
+        count->behind += tells && tells->heard && node->now - tells->heard <= GRACE_US * 2;
         return;
     }
     count->heard++;
@@ -212,10 +214,17 @@ static void watch_judge(struct node *node, struct node_watch *watch)
         watch->unsure = 0;
         return;
     }
-    if (!watch->unsure && watch->turn && watch->receive) /* client-side caches may go stale now */
-        watch->receive(node, watch->id, &(struct result){.watch.event = WATCH_BEAT});
+    watch->has_warned &= watch->unsure != 0;
     if (!watch->unsure)
         watch->unsure = node->now;
+    /* Client-side caches may go stale now. But peers that are only catching up, as after any new
+     * namespace, repeat what was missed within a moment. */
+    if (!watch->has_warned && watch->turn && watch->receive &&
+        (count.listed - count.whole - count.behind > spare || !node_far_is_whole(node, watch) ||
+         node->now - watch->unsure >= GRACE_US)) {
+        watch->has_warned = true;
+        watch->receive(node, watch->id, &(struct result){.watch.event = WATCH_BEAT});
+    }
     if ((count.listed - count.heard > spare && !watch_is_covered(node, watch, &count, false)) ||
         !node_far_is_heard(node, watch) ||
         (count.due && watch->op.kind != OP_GET && node->now - watch->unsure < GRACE_US))

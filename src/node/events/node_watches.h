@@ -71,6 +71,7 @@ struct node_watch {
     instant said;      /* when it last was told anything */
     instant unsure;    /* since when it waits to go live; 0: it is */
     uint8_t missing;   /* peers whose streams are not */
+    bool has_warned;   /* `receive` was told that it is unsure */
     bool is_over;      /* its time is up, so the next answer is the last */
     bool is_wait;      /* it counts towards NODE_WAITS_MAX instead of NODE_WATCHERS_MAX */
     bool is_far_asked; /* other cells were asked for it in this second */

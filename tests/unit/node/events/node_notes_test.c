@@ -624,3 +624,30 @@ TEST(test_the_watch_of_a_namespace_that_has_become_strong_reports_nothing)
     assert_int_equal(net->told_count, 0);
     net_delete(net);
 }
+
+TEST(test_a_new_namespace_does_not_flush_tracking)
+{
+    struct net *net = net_formed(3, 3);
+    struct op op = {.kind = OP_SUBSCRIBE,
+                    .subscribe.is_subscribe = true,
+                    .subscribe.listen = LISTEN_KEYS,
+                    .subscribe.subscriber = 1,
+                    .ns = slice_text("n"),
+                    .subscribe.names = channel_name("n")};
+    ticket listener = net_ask(net, 0, &op);
+
+    net_run(net, 10000);
+    for (unsigned i = 0; i < 3; i++) {
+        const char *name = (const char *[]){"a", "b", "c"}[i];
+
+        op = (struct op){.kind = OP_SPACE_PUT,
+                         .ns = slice_text(name),
+                         .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+        assert_int_equal(net_do(net, i, &op)->status, STATUS_OK);
+        (void)net_put(net, i, name, "1");
+        net_run(net, 4000);
+        assert_int_equal(channel_heard(net, listener, "n", name), 1);
+        assert_int_equal(channel_heard(net, listener, "n", ""), 0);
+    }
+    net_delete(net);
+}
