@@ -149,6 +149,11 @@ static bool policy_forbids_rows(const struct node *node, struct slice rows)
     return false;
 }
 
+static bool policy_only_reads(const struct node *node, struct slice steps)
+{
+    return steps.size > 0 && node->value_type->is_read_only(steps);
+}
+
 bool node_history_forbids(const struct node *node, const struct op *op)
 {
     struct txn_part part;
@@ -159,10 +164,15 @@ bool node_history_forbids(const struct node *node, const struct op *op)
         return policy_forbids_rows(node, op->restore.rows);
     if (op_is_update(op, UPDATE_TXN) && op->kv.is_multi_row) {
         for (struct reader in = reader_over(op->kv.body); txn_part_take(&in, &part);)
-            if (node_history_is_locked(node, part.ns))
+            if (node_history_is_locked(node, part.ns) &&
+                (op->kv.txn.script || part.type != UPDATE_EDIT || part.other.size > 0 ||
+                 !policy_only_reads(node, part.then)))
                 return true;
         return false;
     }
+    if (op_is_update(op, UPDATE_EDIT) && !op->kv.is_multi_row &&
+        policy_only_reads(node, op->kv.body))
+        return false;
     return (node_op_is_write(op) || op->kind == OP_PURGE || op->kind == OP_ERASE ||
             op->kind == OP_ROLLBACK || op->kind == OP_SPACE_DELETE) &&
            node_history_is_locked(node, op->ns);

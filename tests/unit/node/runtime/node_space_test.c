@@ -1,4 +1,6 @@
 /* node_space_test.c: settings of namespaces reach every peer, outlive it, and are acted on. */
+#include "edit.h"
+#include "txn.h"
 #include "nslock/node_nslock.h"
 #include "cell_net.h"
 #include "room.h"
@@ -728,4 +730,38 @@ TEST(test_a_patch_needs_a_quorum_although_cells_rule_out_the_lock)
         net_delete(net);
     }
     net_cell_max = 0;
+}
+
+TEST(test_object_lock_permits_steps_that_only_read)
+{
+    struct op op = {
+        .kind = OP_SPACE_PUT,
+        .ns = slice_text("vault"),
+        .space = {.settings = strong, .has_history = true, .history_ms = HISTORY_FOREVER_MS}};
+    struct net *net = net_formed(3, 3);
+
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    op.space.locks_objects = true;
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    for (unsigned run = 0; run < 4; run++) {
+        struct writer steps = writer_local(64);
+        buffer_auto parts = {.max = 256};
+
+        edit_put(&steps, &(struct edit_step){.kind = run & 1 ? EDIT_DELETE : EDIT_GET});
+        op = (struct op){
+            .kind = OP_UPDATE,
+            .ns = op.ns,
+            .key = slice_text("k"),
+            .kv = {.update = UPDATE_EDIT, .returns_value = true, .body = writer_done(&steps)}};
+        if (run & 2) {
+            assert_true(txn_part_append(
+                &parts, &(struct txn_part){op.ns, op.key, UPDATE_EDIT, op.kv.body, SLICE_NONE}));
+            op.key = SLICE_NONE;
+            op.kv.update = UPDATE_TXN;
+            op.kv.is_multi_row = true;
+            op.kv.body = buffer_slice(&parts);
+        }
+        assert_int_equal(net_do(net, 1, &op)->status, run & 1 ? STATUS_OBJECT_LOCK : STATUS_OK);
+    }
+    net_delete(net);
 }
