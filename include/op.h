@@ -866,6 +866,7 @@ struct result_space {
     uint64_t keys, bytes;       /* if sizes were requested; each key counts once */
     uint64_t expiring;          /* those of the keys that have a TTL */
     uint64_t ttl_total_s;       /* the sum of their remaining TTLs */
+    uint64_t volatile_keys;     /* keys with parts that expire, such as hash fields */
     uint64_t used;              /* bytes of its quota, as last reported; 0 without a quota */
     uint64_t created_ms;        /* when `replicas` or `conflict=strong` was last set; 0: never */
     uint64_t history_ms, history_bytes; /* as in struct op_space */

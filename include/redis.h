@@ -27,6 +27,7 @@ struct redis_edit {
     struct key_events *events;       /* receives the keyspace events; may be NULL */
     bool *was_absent;                /* set if a command found no value; may be NULL */
     uint64_t *script_calls;          /* counts the commands of scripts; may be NULL */
+    uint64_t *expired_fields;        /* counts those that a change removes; may be NULL */
     uint64_t *work;                  /* accumulates the work (script.h); may be NULL */
     struct script_code_cache *texts; /* the cache of compiled scripts; may be NULL */
     /* Returns memory that lives as long as the object, and never NULL. */

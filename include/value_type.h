@@ -31,6 +31,7 @@ struct value_call {
     struct key_events *events; /* receives the keyspace events of the change; may be NULL */
     bool *was_absent;          /* set if a command found no value; may be NULL */
     uint64_t *script_calls;    /* counts the commands of scripts (metrics.h); may be NULL */
+    uint64_t *expired_parts;   /* counts the expired parts that a change removes; may be NULL */
     void **cache;              /* belongs to the type, and is NULL at first; it changes no result */
     /* Returns memory that lives as long as the object, and never NULL. */
     void *(*alloc)(void *context, size_t size);

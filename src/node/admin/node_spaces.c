@@ -62,16 +62,24 @@ static uint64_t spaces_scale(uint64_t count, struct spaces_share share)
 
 /* The first byte of a peer's answer. */
 #define SPACES_ESTIMATE 1u
-#define SPACES_TTLS 2u    /* always set: each row ends with the two numbers of node_sizes_ttls */
-#define SPACES_PARTIAL 4u /* the peer holds keys of namespaces that it does not count */
-#define SPACES_TOTAL 8u   /* it is the total of a subtree of cells */
-#define SPACES_ROW 33u    /* bytes of a row with TTLs, without its name */
+#define SPACES_TTLS 2u      /* always set: each row has `expiring` and `ttl_total_s` */
+#define SPACES_PARTIAL 4u   /* the peer holds keys of namespaces that it does not count */
+#define SPACES_TOTAL 8u     /* it is the total of a subtree of cells */
+#define SPACES_VOLATILE 16u /* each row then ends with `volatile_keys` */
+#define SPACES_ROW 41u      /* bytes of the longest row, without its name */
+
+/* Older peers cannot read the last number, but no cluster that has had `together` admits them. */
+static uint8_t spaces_format(const struct node *node)
+{
+    return SPACES_TTLS |
+           (node->spaces && place_spaces_had_together(node->spaces) ? SPACES_VOLATILE : 0);
+}
 
 /* Future and former replicas hold extra copies. Their share is estimated and left out. */
 struct slice node_spaces_tell(struct node *node)
 {
     struct writer all = effects_writer(node->fx, SIZES_FACTS_MAX);
-    struct writer out = effects_writer(node->fx, SIZES_FACTS_MAX + 1);
+    struct writer out = effects_writer(node->fx, SIZES_MAX * (NS_SIZE_MAX + SPACES_ROW) + 1);
     struct spaces_share shares[PREFIX_CLASSES] = {{0}};
     bool is_estimate = !node_sizes_are_whole(node);
     struct result_space row;
@@ -80,18 +88,21 @@ struct slice node_spaces_tell(struct node *node)
     spaces_shares(node, shares);
     for (unsigned i = 0; i < PREFIX_CLASSES; i++)
         is_estimate |= shares[i].owned != shares[i].held;
-    write_u8(&out, (is_estimate ? SPACES_ESTIMATE : 0) | SPACES_TTLS |
+    write_u8(&out, (is_estimate ? SPACES_ESTIMATE : 0) | spaces_format(node) |
                        (node_sizes_rest(node)->keys > 0 ? SPACES_PARTIAL : 0));
     node_sizes_write(node, &all);
     in = reader_over(writer_done(&all));
     while (reader_left(&in) > 0 && node_sizes_read(&in, &row.name, &row.keys, &row.bytes)) {
         struct spaces_share share = shares[node_class(node, row.name)];
 
+        node_sizes_ttls(node, &row);
         write_sized8(&out, row.name);
         write_u64(&out, spaces_scale(row.keys, share));
         write_u64(&out, spaces_scale(row.bytes, share));
-        write_u64(&out, spaces_scale(node_sizes_ttls(node, row.name, &row.ttl_total_s), share));
+        write_u64(&out, spaces_scale(row.expiring, share));
         write_u64(&out, spaces_scale(row.ttl_total_s, share));
+        if (spaces_format(node) & SPACES_VOLATILE)
+            write_u64(&out, spaces_scale(row.volatile_keys, share));
     }
     return writer_done(&out);
 }
@@ -122,6 +133,7 @@ static uint32_t spaces_read(struct node *node, const struct node_task *task, boo
         while (reader_left(&in) > 0 && node_sizes_read(&in, &row.name, &row.keys, &row.bytes)) {
             row.expiring = read_u64(&in);
             row.ttl_total_s = read_u64(&in);
+            row.volatile_keys = flags & SPACES_VOLATILE ? read_u64(&in) : 0;
             if (slice_equal(row.name, slice_text(AUDIT_NAMESPACE)) ||
                 slice_equal(row.name, slice_text(SESSIONS_NAMESPACE)) ||
                 slice_equal(row.name, slice_text(RESP_NAMESPACE)) ||
@@ -152,6 +164,7 @@ static uint32_t spaces_merge(struct result_space *rows, uint32_t count)
         sum.bytes = rows[last].bytes + rows[i].bytes;
         sum.expiring = rows[last].expiring + rows[i].expiring;
         sum.ttl_total_s = rows[last].ttl_total_s + rows[i].ttl_total_s;
+        sum.volatile_keys = rows[last].volatile_keys + rows[i].volatile_keys;
         rows[last] = sum;
     }
     return count ? last + 1 : 0;
@@ -217,6 +230,7 @@ static struct result_space *spaces_collect(struct node *node, const struct node_
         rows[i].keys = factor * node_spaces_once(node, rows[i].keys, replicas);
         rows[i].bytes = factor * node_spaces_once(node, rows[i].bytes, replicas);
         rows[i].expiring = factor * node_spaces_once(node, rows[i].expiring, replicas);
+        rows[i].volatile_keys = factor * node_spaces_once(node, rows[i].volatile_keys, replicas);
         rows[i].ttl_total_s = factor * node_spaces_once(node, rows[i].ttl_total_s, replicas);
     }
     if (others > 0) {
@@ -236,7 +250,8 @@ struct slice node_spaces_total(struct node *node, const struct node_task *task)
     struct result total = {.kind = OP_SPACE_LIST};
     const struct result_space *rows = spaces_collect(node, task, &total);
 
-    write_u8(&out, SPACES_TOTAL | SPACES_TTLS | (total.spaces.is_counting ? SPACES_ESTIMATE : 0) |
+    write_u8(&out, SPACES_TOTAL | spaces_format(node) |
+                       (total.spaces.is_counting ? SPACES_ESTIMATE : 0) |
                        (total.spaces.is_partial ? SPACES_PARTIAL : 0));
     for (uint32_t i = 0; i < total.spaces.count; i++) {
         if (out.size + SPACES_ROW + rows[i].name.size > out.capacity) {
@@ -248,6 +263,8 @@ struct slice node_spaces_total(struct node *node, const struct node_task *task)
         write_u64(&out, rows[i].bytes);
         write_u64(&out, rows[i].expiring);
         write_u64(&out, rows[i].ttl_total_s);
+        if (spaces_format(node) & SPACES_VOLATILE)
+            write_u64(&out, rows[i].volatile_keys);
     }
     return writer_done(&out);
 }

@@ -77,6 +77,7 @@ static bool drop_journal_row(struct node *node, struct node_write *write, struct
                                       .had_bytes = item->bytes,
                                       .had_gone = item->gone,
                                       .was_dead = item->is_dead,
+                                      .was_volatile = item->is_volatile,
                                       .was_split = item->is_split};
 
     return node_journal_row(node, write, &change, row_key, row);
@@ -235,6 +236,7 @@ static void node_write_undropped(struct node *node, uint64_t write_ticket, struc
     next->had_bytes = item->bytes;
     next->had_gone = item->gone;
     next->was_dead = item->is_dead;
+    next->was_volatile = item->is_volatile;
     next->was_split = item->is_split;
 }
 
@@ -261,6 +263,7 @@ static void drop_stored(struct node *node, struct gc_round *round, uint64_t writ
                                                  .status = status,
                                                  .bytes = item->bytes,
                                                  .gone = item->gone,
+                                                 .is_volatile = item->is_volatile,
                                                  .is_dead = item->is_dead});
         round->dropped += status == STATUS_OK;
     }

@@ -139,6 +139,7 @@ static bool gc_item_fill(struct node *node, struct gc_round *round, struct gc_it
         crdt_object_fingerprint(node->founding.hash_seed, row->key, &node->object_a);
     item->is_dead = crdt_object_is_dead(&node->object_a, 0);
     item->is_split = node_object_has_conflict(&node->object_a);
+    item->is_volatile = node_value_is_volatile(node, &node->object_a);
     item->gone = crdt_object_gone(&node->object_a);
     if (round->newest < latest)
         round->newest = latest;

@@ -40,6 +40,7 @@ struct gc_item {
     uint16_t key_size;           /* 0: there is no such row here */
     bool is_dead;                /* counted among the dead */
     bool is_split;               /* counted among the keys with siblings */
+    bool is_volatile;            /* node_value_is_volatile */
     bool is_going;               /* its drop is being written */
     bool is_kept;                /* live, queued, or written since it was read: not dropped */
     uint16_t marks;              /* it is live, and asked about in parts: so many; 0: as a whole */

@@ -243,6 +243,7 @@ void node_gc_settle_row(struct node *node, struct node_task *task, enum status s
 
         task->old.is_dead = crdt_object_is_dead(object, 0);
         task->old.is_split = node_object_has_conflict(object);
+        task->old.is_volatile = node_value_is_volatile(node, object);
         task->old.gone = crdt_object_gone(object);
         if (settle_object(node, task, room)) {
             size_t size = crdt_object_size(object);

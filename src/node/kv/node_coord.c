@@ -95,6 +95,7 @@ bool node_coord_found(struct node *node, struct node_task *task, struct slice ro
     task->old.is_split = is_found && node_object_has_conflict(object);
     task->old.is_root = crdt_object_types(object) & CRDT_ROOT_TYPES;
     task->old.has_chunks = !task->old.headed && node_value_has_chunks(node, object);
+    task->old.is_volatile = node_value_is_volatile(node, object);
     task->old.is_locked = crdt_order_is_locked(object);
     task->old.revision = crdt_order_revision(object);
     task->old.gone = is_found ? crdt_object_gone(object) : 0;

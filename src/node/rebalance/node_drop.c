@@ -49,6 +49,7 @@ static enum status drop_row(struct node *node, struct slice row_key, size_t size
     write->partition = place_partition(node->place, prefix);
     write->before = *before;
     write->was_dead = crdt_object_is_dead(&node->object_a, 0);
+    write->was_volatile = node_value_is_volatile(node, &node->object_a);
     write->had_gone = crdt_object_gone(&node->object_a);
     write->was_split = node_object_has_conflict(&node->object_a);
     write->after = (struct hash16){{0}};

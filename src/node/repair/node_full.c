@@ -46,6 +46,7 @@ enum status node_write_refused(struct node *node, const struct node_write *done)
     next->had_before = done->had_before;
     next->had_bytes = done->had_bytes;
     next->had_gone = done->had_gone;
+    next->was_volatile = done->was_volatile;
     next->was_dead = done->was_dead;
     next->was_split = done->was_split;
     return STATUS_UNKNOWN_OUTCOME;

@@ -94,13 +94,14 @@ void node_recount_all(struct node *node)
 static struct node_row_size recount_before(const struct node_write *write)
 {
     return (struct node_row_size){write->had_before, write->was_dead ? 0 : write->had_bytes,
-                                  write->had_gone};
+                                  write->had_gone, write->was_volatile};
 }
 
 static struct node_row_size recount_after(const struct node_write *write)
 {
-    return (struct node_row_size){
-        !write->is_delete, write->is_delete || write->is_dead ? 0 : write->bytes, write->gone};
+    return (struct node_row_size){!write->is_delete,
+                                  write->is_delete || write->is_dead ? 0 : write->bytes,
+                                  write->gone, write->is_volatile};
 }
 
 static void recount_add(struct node *node, struct slice row_key, const struct walk_note *row)
@@ -113,7 +114,8 @@ static void recount_add(struct node *node, struct slice row_key, const struct wa
     node->state.recount->split += row->is_split;
     if (node_recount_is_unknown(node, node->state.recount->walk.partition))
         node_sizes_row(node, row_key, (struct node_row_size){0},
-                       (struct node_row_size){true, row->is_dead ? 0 : row->bytes, row->gone});
+                       (struct node_row_size){true, row->is_dead ? 0 : row->bytes, row->gone,
+                                              row->is_volatile});
 }
 
 static bool recount_row(struct node *node, const struct store_row *row)
@@ -136,6 +138,7 @@ static bool recount_row(struct node *node, const struct store_row *row)
     found.fingerprint = crdt_object_fingerprint(node->founding.hash_seed, row->key, object);
     found.is_dead = crdt_object_is_dead(object, 0);
     found.is_split = node_object_has_conflict(object);
+    found.is_volatile = node_value_is_volatile(node, object);
     found.gone = crdt_object_gone(object);
     if (found.is_split)
         node_conflicts_note(node, row->key, row->value);

@@ -79,9 +79,8 @@ uint64_t node_audit_keys(const struct node *node);
  * SIZES_FACTS_MAX bytes; node_sizes_read takes one, false for damage. */
 void node_sizes_write(const struct node *node, struct writer *out);
 bool node_sizes_read(struct reader *in, struct slice *name, uint64_t *keys, uint64_t *bytes);
-/* node_sizes_ttls returns how many keys of a namespace have a TTL here, and sets `total_s` to the
- * sum of the seconds that they have left. */
-uint64_t node_sizes_ttls(const struct node *node, struct slice ns, uint64_t *total_s);
+/* node_sizes_ttls sets the counts of expiring keys and their TTLs for the namespace of `space`. */
+void node_sizes_ttls(const struct node *node, struct result_space *space);
 
 /* --- node_sums.c */
 

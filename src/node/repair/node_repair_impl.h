@@ -29,6 +29,7 @@ struct node_row_size {
     bool exists;
     size_t bytes;
     uint64_t gone;
+    bool is_volatile; /* node_value_is_volatile */
 };
 /* node_sizes_row records a change of a row. node_sizes_expired counts the key if that change has
  * removed or replaced an expired value. */

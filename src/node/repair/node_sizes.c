@@ -88,10 +88,13 @@ void node_sizes_row(struct node *node, struct slice row_key, struct node_row_siz
                     struct node_row_size after)
 {
     uint64_t from_ms = sizes_expiry_ms(before), to_ms = sizes_expiry_ms(after);
+    int volatiles =
+        (after.bytes > 0 && after.is_volatile) - (before.bytes > 0 && before.is_volatile);
     struct node_size *size;
     struct slice ns, name;
 
-    if ((before.bytes == after.bytes && from_ms == to_ms && before.exists == after.exists) ||
+    if ((before.bytes == after.bytes && from_ms == to_ms && before.exists == after.exists &&
+         volatiles == 0) ||
         !node_row_split(row_key, &ns, &name))
         return;
     size = sizes_of(node->state.sizes, ns);
@@ -101,6 +104,7 @@ void node_sizes_row(struct node *node, struct slice row_key, struct node_row_siz
     if (!store_name_is_element(name)) {
         size->keys += (after.bytes > 0) - (before.bytes > 0);
         size->expiring += (to_ms > 0) - (from_ms > 0);
+        size->volatile_keys += volatiles;
         size->expiries_s += to_ms / 1000 - from_ms / 1000;
     }
     if (!size_is_empty(size) || size == &node->state.sizes->rest)
@@ -112,7 +116,8 @@ void node_sizes_row(struct node *node, struct slice row_key, struct node_row_siz
 
 static void sizes_row_collected(struct node *node, const struct node_collected *row)
 {
-    const struct node_row_size before = {true, row->is_dead ? 0 : row->bytes, row->gone},
+    const struct node_row_size before = {true, row->is_dead ? 0 : row->bytes, row->gone,
+                                         row->is_volatile},
                                none = {0};
 
     if (row->status != STATUS_OK)
@@ -122,14 +127,15 @@ static void sizes_row_collected(struct node *node, const struct node_collected *
         node_sizes_row(node, row->key, before, none);
 }
 
-uint64_t node_sizes_ttls(const struct node *node, struct slice ns, uint64_t *total_s)
+void node_sizes_ttls(const struct node *node, struct result_space *space)
 {
-    const struct node_size *size = map_get(&node->state.sizes->by_name, ns);
+    const struct node_size *size = map_get(&node->state.sizes->by_name, space->name);
     uint64_t count = size && size->expiring > 0 ? (uint64_t)size->expiring : 0;
     uint64_t passed_s = count * (node->wall_ms / 1000);
 
-    *total_s = count > 0 && size->expiries_s > passed_s ? size->expiries_s - passed_s : 0;
-    return count;
+    space->expiring = count;
+    space->ttl_total_s = count > 0 && size->expiries_s > passed_s ? size->expiries_s - passed_s : 0;
+    space->volatile_keys = size && size->volatile_keys > 0 ? (uint64_t)size->volatile_keys : 0;
 }
 
 bool node_count_keys(const struct node *node, int64_t *keys, int64_t *expiring)
@@ -230,6 +236,7 @@ static void size_save(const struct node_size *size, struct writer *out)
     write_u64(out, (uint64_t)size->bytes);
     write_u64(out, (uint64_t)size->expiring);
     write_u64(out, size->expiries_s);
+    write_u64(out, (uint64_t)size->volatile_keys);
     for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
         write_u64(out, (uint64_t)size->rows[class]);
 }
@@ -273,6 +280,7 @@ bool node_sizes_load(struct node *node, struct slice saved)
         size_load_count(&in, &size->bytes);
         size_load_count(&in, &size->expiring);
         size->expiries_s += read_u64(&in);
+        size->volatile_keys += (int64_t)read_u64(&in);
         for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
             size_load_count(&in, &size->rows[class]);
     }

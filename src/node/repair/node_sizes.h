@@ -14,8 +14,9 @@ struct node_size {
     uint8_t name_size;
     uint8_t name[NS_SIZE_MAX];
     int64_t keys, bytes;
-    int64_t expiring;    /* keys with a TTL */
-    uint64_t expiries_s; /* the sum of their expiry times, in seconds since 1970 */
+    int64_t expiring;      /* keys with a TTL */
+    uint64_t expiries_s;   /* the sum of their expiry times, in seconds since 1970 */
+    int64_t volatile_keys; /* keys with parts that expire */
     /* Of each replica class, including tombstones. Damaged rows can make these too high. */
     int64_t rows[PREFIX_CLASSES];
 };

@@ -16,7 +16,7 @@
 #include "gc/node_gc.h"
 
 #define SUMS_KEY NODE_SYS_SUMS "all"
-#define SUMS_FORMAT 1u
+#define SUMS_FORMAT 2u
 #define SUMS_ENTRY_SIZE 50u
 #define JOURNAL_TIMES 8u /* the journal grows to this many times the size of a checkpoint */
 #define JOURNAL_MIN 4096u

@@ -24,6 +24,8 @@ enum {
     HAS_CHUNKS = 1 << 10,
     HAS_HISTORY = 1 << 11,
     NEEDS_COUNT = 1 << 12,
+    WAS_VOLATILE = 1 << 13,
+    IS_VOLATILE = 1 << 14,
 };
 
 static struct slice journal_key(struct node *node, uint64_t number)
@@ -47,7 +49,8 @@ static unsigned journal_flags(const struct node *node, const struct node_write *
            (node->history.count > 0 && !change->is_delete &&
             (store_name_is_version(name) || node_history_is_on(node, ns))) *
                HAS_HISTORY |
-           change->needs_count * NEEDS_COUNT;
+           change->needs_count * NEEDS_COUNT | change->was_volatile * WAS_VOLATILE |
+           change->is_volatile * IS_VOLATILE;
 }
 
 static void journal_write_row(struct writer *out, const struct hash16 *fingerprint, size_t bytes,
@@ -201,6 +204,8 @@ bool node_journal_read(const struct node *node, struct reader *in, struct journa
                                   .is_dead = flags & IS_DEAD,
                                   .was_split = flags & WAS_SPLIT,
                                   .is_split = flags & IS_SPLIT,
+                                  .was_volatile = flags & WAS_VOLATILE,
+                                  .is_volatile = flags & IS_VOLATILE,
                                   .has_chunks = flags & HAS_CHUNKS,
                                   .needs_count = flags & NEEDS_COUNT};
     if (flags & HAS_BEFORE)

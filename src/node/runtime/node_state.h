@@ -133,6 +133,7 @@ struct node_write {
     bool deletes_root;    /* of a set or map */
     bool changes_listing; /* it creates, deletes or locks a key, or changes its expiry */
     bool had_before, was_dead, is_dead, was_split, is_split; /* nothing live; several values */
+    bool was_volatile, is_volatile;                          /* node_value_is_volatile */
     enum subsystem list;    /* the replicated list whose rows it has */
     uint32_t gc, partition; /* gc: a round's, 0: none */
     struct hash16 before, after;

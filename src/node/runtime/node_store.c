@@ -113,6 +113,8 @@ static void write_note(struct node *node, struct node_write *write, const struct
                              crdt_object_gone(object) != (write->had_before ? task->old.gone : 1);
     write->gone = crdt_object_gone(object);
     write->had_gone = task->old.gone;
+    write->was_volatile = task->old.is_volatile;
+    write->is_volatile = node_value_is_volatile(node, object);
     write->was_split = task->old.is_split;
     write->is_split = node_object_has_conflict(object);
     write->bytes = row_key.size + write->record->size;

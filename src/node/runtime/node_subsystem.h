@@ -42,8 +42,9 @@ struct node_collected {
     uint32_t partition;
     enum status status; /* anything but OK: the row is still there */
     size_t bytes;
-    uint64_t gone; /* its crdt_object_gone */
-    bool is_dead;  /* it was a tombstone */
+    uint64_t gone;    /* its crdt_object_gone */
+    bool is_dead;     /* it was a tombstone */
+    bool is_volatile; /* node_value_is_volatile */
 };
 
 /* The rows of the next write of node_persist. Each subsystem may add one. */

@@ -53,6 +53,7 @@ enum node_task_step {
 /* The row of ours that a task replaces or shows, as it was. */
 struct task_old {
     bool is_dead, is_split;       /* nothing in it is live; several values */
+    bool is_volatile;             /* node_value_is_volatile */
     bool is_root;                 /* it is the live root of a set or map */
     bool is_locked;               /* by a transaction */
     bool has_chunks;              /* it is the root of a large collection */

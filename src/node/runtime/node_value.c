@@ -41,6 +41,13 @@ bool node_value_has_chunks(const struct node *node, const struct crdt_object *ob
     return node->value_type->has_chunks(node_value_body(node, object));
 }
 
+bool node_value_is_volatile(const struct node *node, const struct crdt_object *object)
+{
+    struct slice body = node_value_body(node, object);
+
+    return body.size < STORE_BODY_MIN && node->value_type->next_expiry(body) != 0;
+}
+
 bool node_value_is_manifest(const struct crdt_object *object)
 {
     const struct crdt_value *value = object->values;

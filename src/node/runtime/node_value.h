@@ -12,6 +12,9 @@ void node_task_answer(struct node_task *task, struct slice answers, uint64_t rev
 /* Returns the body of an object's only value, or an empty slice if that is not of the type. */
 struct slice node_value_body(const struct node *node, const struct crdt_object *object);
 bool node_value_has_chunks(const struct node *node, const struct crdt_object *object);
+/* Returns whether a value has parts that expire, for statistics. The result must be the same for a
+ * row that was read without its body, so it is false for a body that may be in a volume. */
+bool node_value_is_volatile(const struct node *node, const struct crdt_object *object);
 /* Returns whether an object is a strong key that holds the manifest of a large file. */
 bool node_value_is_manifest(const struct crdt_object *object);
 /* Returns whether an OP_ERASE spares a key. A bucket with history keeps its settings, because its

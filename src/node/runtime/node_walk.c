@@ -50,7 +50,7 @@ bool node_walk_commit(struct node_walk *walk, uint32_t partition, struct slice r
                   !write || write->is_delete
                       ? (struct walk_note){0}
                       : (struct walk_note){write->after, write->is_dead, write->is_split,
-                                           write->bytes, write->gone, 0});
+                                           write->is_volatile, write->bytes, write->gone, 0});
     return false;
 }
 
@@ -75,7 +75,8 @@ static void walk_note_writes(struct node *node, struct node_walk *walk)
         if (write->is_object && (!note || note->ticket > write->ticket))
             walk_note(walk, blob_slice(write->row_key),
                       (struct walk_note){write->before, write->was_dead, write->was_split,
-                                         write->had_bytes, write->had_gone, write->ticket});
+                                         write->was_volatile, write->had_bytes, write->had_gone,
+                                         write->ticket});
     }
 }
 

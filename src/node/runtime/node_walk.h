@@ -20,7 +20,7 @@
 /* The committed state of a row that a count has noted. */
 struct walk_note {
     struct hash16 fingerprint;
-    bool is_dead, is_split;
+    bool is_dead, is_split, is_volatile;
     size_t bytes;    /* 0: there is no such row */
     uint64_t gone;   /* its crdt_object_gone */
     uint64_t ticket; /* of the write in flight that will replace it, or 0 */

@@ -309,6 +309,8 @@ enum status redis_edit(struct crdt_object *object, const struct dot *dot,
     redis_shut(&work.call);
     if (edit->work && work.value.is_changed)
         *edit->work += work.value.body.size / 256; /* it may have been copied */
+    if (edit->expired_fields && work.value.is_changed)
+        *edit->expired_fields += work.value.expired_fields;
     if (edit->events)
         edit->events->count = work.value.event_count;
     if (edit->was_absent)

@@ -114,22 +114,46 @@ bool hash_may_expire(struct redis_call *call)
                               "placement=together: run `gossamer namespaces move NAME together`");
 }
 
+/* Builds the fields and their expiries again in one pass, without those that are due. */
+static void expiry_rebuild(struct redis_call *call, struct redis_parts *hash)
+{
+    const struct redis_seq fields = hash->seqs[HASH_FIELDS], expiries = hash->seqs[HASH_EXPIRIES];
+    struct redis_at time = {0};
+
+    hash->seqs[HASH_FIELDS] = hash->seqs[HASH_EXPIRIES] = (struct redis_seq){.call = call};
+    for (struct redis_at at = {0}; redis_seq_read(&fields, &at); redis_seq_next(&fields, &at)) {
+        bool expires = redis_seq_read(&expiries, &time) && slice_equal(time.key, at.key) &&
+                       time.item.size == TIME_SIZE;
+
+        if (!expires || bytes_load_u64(time.item.data) > call->edit->wall_ms) {
+            (void)redis_seq_put(&hash->seqs[HASH_FIELDS], at.key, at.item);
+            if (expires)
+                (void)redis_seq_put(&hash->seqs[HASH_EXPIRIES], at.key, time.item);
+        }
+        if (expires)
+            redis_seq_next(&expiries, &time);
+    }
+}
+
 static void expiry_remove_due(struct redis_call *call, struct redis_parts *hash)
 {
     struct redis_seq *schedule = &hash->seqs[HASH_SCHEDULE];
+    uint64_t count = 0, few = hash->seqs[HASH_FIELDS].count / 64;
     struct redis_at at = {0};
-    uint64_t count = 0;
 
     for (; redis_seq_read(schedule, &at) && at.key.size >= TIME_SIZE &&
            bytes_load_u64(at.key.data) <= call->edit->wall_ms;
          redis_seq_next(schedule, &at), count++) {
         struct slice field = slice_of(at.key.data + TIME_SIZE, at.key.size - TIME_SIZE);
 
-        (void)redis_seq_drop(&hash->seqs[HASH_FIELDS], field);
-        (void)redis_seq_drop(&hash->seqs[HASH_EXPIRIES], field);
+        if (count < few && redis_seq_drop(&hash->seqs[HASH_FIELDS], field))
+            (void)redis_seq_drop(&hash->seqs[HASH_EXPIRIES], field);
     }
+    if (count > few) /* a removal costs much more than a copy */
+        expiry_rebuild(call, hash);
     at = (struct redis_at){0};
     redis_seq_remove_many(schedule, &at, count);
+    call->value->expired_fields += count;
 }
 
 void hash_expire(struct redis_call *call, bool writes)
@@ -240,6 +264,7 @@ static void expiry_apply_all(struct redis_call *call, struct redis_parts *hash,
             reply_null(call);
         outcome = applies ? expiry_apply(hash, call->args[i], request) : FIELD_REFUSED;
         is_changed |= outcome >= FIELD_CHANGED;
+        call->value->expired_fields += outcome == FIELD_DELETED;
         if (!has_values)
             reply_number(call, outcome);
     }
@@ -312,7 +337,7 @@ void redis_cmd_hsetex(struct redis_call *call)
         return;
     for (uint32_t i = request.first; i < call->count; i += 2) {
         if (request.is_past) {
-            (void)hash_drop(&hash, call->args[i]);
+            call->value->expired_fields += hash_drop(&hash, call->args[i]);
             continue;
         }
         (void)redis_seq_put(&hash.seqs[HASH_FIELDS], call->args[i], call->args[i + 1]);

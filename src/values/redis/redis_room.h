@@ -180,6 +180,7 @@ struct redis_value {
     bool has_expired_fields; /* they were removed here, but that is no change yet */
     bool was_absent;         /* a command has found no value, so the present one is new */
     uint32_t event_count;    /* of edit->events: a rollback of the value also discards its events */
+    uint64_t expired_fields; /* how many were removed because of their expiry */
     uint64_t visits;         /* entries that were read: the work of a script's command */
 };
 /* redis_is_sound tells whether bytes from outside are a value of a type. */

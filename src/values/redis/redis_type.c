@@ -13,6 +13,7 @@ static struct redis_edit type_edit(const struct value_call *call)
                                .events = call->events,
                                .was_absent = call->was_absent,
                                .script_calls = call->script_calls,
+                               .expired_fields = call->expired_parts,
                                .alloc = call->alloc,
                                .context = call->context};
 }

@@ -149,3 +149,28 @@ TEST(test_random_commands_agree_with_a_model)
     }
     assert_true(redis_has_chunks(call_row()) && call_fetched > 0);
 }
+
+/* So many are due that the hash is built again, from pages of which half must be fetched. */
+TEST(test_many_fields_expire_together)
+{
+    char line[96];
+
+    for (unsigned keeps = 0; keeps < 2; keeps++) {
+        call_new();
+        call_pages(32768);
+        for (unsigned i = 0; i < 20000; i++) {
+            (void)snprintf(line, sizeof line,
+                           keeps && i % 4 == 0 ? "hset k f%u v" : "hsetex k px 10 fields 1 f%u v",
+                           i * 7919 % 20011);
+            call_queue(line);
+            if (i % 50 == 49)
+                (void)call_exec();
+        }
+        call_now += 10;
+        SAYS("hlen k", keeps ? ":5000" : ":0");
+        SAYS("hset k new 1", ":1");
+        SAYS("hlen k", keeps ? ":5001" : ":1");
+        SAYS("hexists k f0", keeps ? ":1" : ":0");
+        SAYS("hexists k f7919", ":0");
+    }
+}

@@ -1,5 +1,6 @@
 /* node_sizes_test.c: what a peer holds of each namespace, through writes, stops and crashes. */
 #include "gc_net.h"
+#include "redis.h"
 #include "repair/node_repair.h"
 
 /* Keys and bytes that a peer holds of a namespace; no keys: it is not listed. */
@@ -119,10 +120,18 @@ TEST(test_there_is_an_end_to_namespaces)
     net_delete(net);
 }
 
+static struct result_space ttls(struct net *net, const char *ns)
+{
+    struct result_space space = {.name = slice_text(ns)};
+
+    node_sizes_ttls(net->peers[1].node, &space);
+    return space;
+}
+
 TEST(test_keys_with_a_ttl_are_counted_until_they_are_collected)
 {
     struct net *net = net_formed(2, 3);
-    uint64_t bytes, total_s;
+    uint64_t bytes;
 
     for (unsigned i = 0; i < 3; i++) {
         struct op op = net_op(OP_PUT, (const char *[]){"short", "long", "kept"}[i], "1");
@@ -132,7 +141,7 @@ TEST(test_keys_with_a_ttl_are_counted_until_they_are_collected)
         assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     }
     put(net, "a", "kept", "2"); /* the same size, without the TTL */
-    assert_int_equal(node_sizes_ttls(net->peers[1].node, slice_text("a"), &total_s), 2);
+    assert_int_equal(ttls(net, "a").expiring, 2);
     for (unsigned i = 0; i < 2; i++)
         gc_on(net, i);
     net_run(net, 20000);
@@ -142,8 +151,70 @@ TEST(test_keys_with_a_ttl_are_counted_until_they_are_collected)
         (is_crash ? net_kill : stop)(net, 1);
         net_boot(net, 1);
         net_run(net, 4000);
-        assert_int_equal(node_sizes_ttls(net->peers[1].node, slice_text("a"), &total_s), 1);
-        assert_in_range(total_s, 960, 980);
+        assert_int_equal(ttls(net, "a").expiring, 1);
+        assert_in_range(ttls(net, "a").ttl_total_s, 960, 980);
+    }
+    net_delete(net);
+}
+
+/* Runs a Redis command, whose second word is the key, in the namespace "h". */
+static void command(struct net *net, const char *words)
+{
+    struct op op = {.kind = OP_UPDATE,
+                    .ns = slice_text("h"),
+                    .kv = {.update = UPDATE_EDIT, .returns_value = true}};
+    buffer_auto steps = {.max = 4096};
+    struct slice args[16];
+    uint32_t count = 0;
+
+    for (size_t size; *words; words += size + (words[size] == ' '))
+        args[count++] = slice_of(words, size = strcspn(words, " "));
+    assert_true(redis_step_put(&steps, EDIT_CALL, false, args, count));
+    op.key = args[1];
+    op.kv.body = buffer_slice(&steps);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 500);
+}
+
+static uint64_t volatile_keys(struct net *net)
+{
+    return ttls(net, "h").volatile_keys;
+}
+
+TEST(test_hashes_with_expiring_fields_are_counted)
+{
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text("h"),
+                    .space.settings.placement = PLACEMENT_TOGETHER};
+    struct net *net = net_formed(3, 3);
+    uint64_t expired = 0;
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 3000);
+    command(net, "hsetex kept ex 9000 fields 1 f 1");
+    command(net, "hsetex persisted ex 9000 fields 1 f 1");
+    command(net, "hsetex deleted ex 9000 fields 1 f 1");
+    command(net, "hsetex collected ex 9000 fields 1 f 1");
+    command(net, "hsetex short ex 10 fields 2 f 1 g 2");
+    command(net, "hset short plain 1");
+    assert_int_equal(volatile_keys(net), 5);
+    command(net, "hpersist persisted fields 1 f");
+    command(net, "del deleted");
+    command(net, "expire collected 5");
+    assert_int_equal(volatile_keys(net), 3);
+    for (unsigned i = 0; i < 3; i++)
+        gc_on(net, i);
+    net_run(net, 40000);
+    assert_int_equal(volatile_keys(net), 1);
+    for (unsigned i = 0; i < 3; i++)
+        expired += net->peers[i].node->metrics.values[METRIC_FIELDS_EXPIRED];
+    assert_int_equal(expired, 2);
+    for (unsigned is_crash = 0; is_crash < 2; is_crash++) {
+        command(net, is_crash ? "hsetex a ex 9000 fields 1 f 1" : "hsetex b ex 9000 fields 1 f 1");
+        (is_crash ? net_kill : stop)(net, 1);
+        net_boot(net, 1);
+        net_run(net, 8000);
+        assert_int_equal(volatile_keys(net), 2 + is_crash);
     }
     net_delete(net);
 }
