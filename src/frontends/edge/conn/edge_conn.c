@@ -336,8 +336,8 @@ static instant conn_read_deadline(const struct edge_conn *conn)
         return INSTANT_NEVER;
     if (conn->phase == PHASE_BODY || conn->start < conn->input.size)
         return conn->protocol->deadline(conn);
-    if (conn->listener->is_long_lived)
-        return INSTANT_NEVER;
+    if (conn->listener->is_long_lived) /* a request may be waiting for a time */
+        return edge_ring_count(&conn->ring) ? conn->protocol->deadline(conn) : INSTANT_NEVER;
     if (conn->is_fresh)
         return instant_add(conn->since, config->header_timeout_us);
     if (edge_ring_count(&conn->ring) || conn->output.size)

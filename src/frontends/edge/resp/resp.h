@@ -94,8 +94,8 @@ struct resp_stats {
         uint64_t count;
     } error_codes[32]; /* further codes count only in `errors` */
     uint64_t connections, errors, hits, misses;
-    uint64_t expired_base, evicted_base;        /* the metrics at the last reset */
-    uint64_t second, in_second, in_last_second; /* commands in a second of the wall clock */
+    uint64_t expired_base, evicted_base, fields_base; /* the metrics at the last reset */
+    uint64_t second, in_second, in_last_second;       /* commands in a second of the wall clock */
 };
 
 /* What all Redis connections of a peer share. */
@@ -215,6 +215,7 @@ struct resp {
     uint32_t parts, part;     /* of the command whose parts are being asked; begun. 0: none is */
     uint32_t near;            /* of those that are begun: they have slots */
     struct resp_track *track; /* owned; NULL: it is not told of changes (resp_track.c) */
+    struct buffer pushes;     /* messages that wait for the reply of a script or EXEC */
     struct blob *functions;   /* owned; the libraries that the command in flight uses, or NULL */
     struct shared_op_room op_room;
     char *name;          /* owned; CLIENT SETNAME, NULL: none */
@@ -313,9 +314,6 @@ void resp_tell(struct edge_conn *conn, enum edge_problem problem, const char *ki
 /* resp_is_blocking returns whether a command (NULL: an unknown one) is a blocking pop, such as
  * BLMOVE or BZPOPMIN. */
 bool resp_is_blocking(const struct resp_command *command);
-/* resp_declares_no_writes returns whether a command is an EVAL whose first line has the flag
- * no-writes. */
-bool resp_declares_no_writes(const struct slice *args, uint32_t count);
 /* resp_build takes a step of a command or part. WAIT: it cannot begin yet. */
 enum edge_step resp_build(struct resp_call *call);
 /* resp_again schedules a further step of a command or part. */
@@ -445,9 +443,14 @@ enum resp_verdict resp_memory_tell(struct resp_call *call);
 /* --- resp_slow.c */
 /* resp_slow_note notes a command that is about to be answered, if that took long. */
 void resp_slow_note(struct resp_call *call);
-/* Sends a command that has been accepted to the clients in MONITOR mode. */
-void resp_monitor_feed(struct resp_call *call);
-/* Starts or ends that mode for a client. */
+/* Sends a command of a client, or of its script, to the clients in MONITOR mode. */
+void resp_monitor_feed(struct resp_call *call, bool is_lua);
+/* Returns whether MONITOR or SLOWLOG wants every command. Scripts then run at this peer. */
+static inline bool resp_is_traced(const struct edge *edge)
+{
+    return resp_peer(edge)->monitors > 0 || resp_peer(edge)->slow_us == 0;
+}
+/* Starts or ends MONITOR mode for a client. */
 static inline void resp_monitor_set(struct resp *resp, bool is_on)
 {
     resp_peer(resp->base.edge)->monitors += (uint32_t)(is_on - resp->is_monitor);
@@ -652,6 +655,9 @@ void resp_forget_all(struct resp *resp);
 /* --- resp_script.c */
 /* resp_script_has_flag returns whether a script begins with a `#!` line that has this flag. */
 bool resp_script_has_flag(struct slice text, const char *flag);
+/* Returns whether a valid command may write: a script does unless it has the flag no-writes. The
+ * result is `if_unknown` for a script or function that this peer has yet to fetch. */
+bool resp_may_write(const struct resp_call *call, bool if_unknown);
 /* Fetches or stores the script or function that a command names by `word`, like
  * resp_shared_prepare. */
 bool resp_script_prepare(struct resp_call *call, const struct resp_command *command, uint32_t index,
@@ -700,6 +706,8 @@ static inline bool resp_listens(const struct resp *resp)
 bool resp_hears(struct resp_call *call);
 /* resp_message tells a client what it listens to. False: that is no such thing. */
 bool resp_message(struct edge_conn *conn, const struct result *result);
+/* resp_message_flush sends resp->pushes, unless they have to wait longer. */
+void resp_message_flush(struct edge_conn *conn);
 
 /* --- resp_track.c */
 /* resp_track_command notes what a command reads, resp_track_turn that it has begun, and

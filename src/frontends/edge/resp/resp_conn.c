@@ -29,21 +29,34 @@ static bool resp_may_begin(const struct edge_conn *conn, const struct resp_comma
             resp_slot_at(ring, ring->head)->resp.command->render == resp_published);
 }
 
-/* Returns whether the command that has been parsed must wait for the end of CLIENT PAUSE. */
-static bool resp_is_paused(const struct resp *resp, const struct slice *args, uint32_t count)
+/* Returns whether a command must wait for the end of CLIENT PAUSE. */
+static bool resp_is_paused(const struct resp_call *call)
 {
+    const struct resp *resp = call->resp;
     const struct resp_peer *peer = resp_peer(resp->base.edge);
-    const struct resp_command *command = resp->last;
+    const struct resp_command *command = call->command;
 
     if (resp->base.now >= peer->paused_until || !command || resp_is_stranger(&resp->base) ||
-        !redis_arity_fits(command->arity, count))
+        !redis_arity_fits(command->arity, call->count))
         return false;
     if (peer->pauses_reads)
-        return command->render != resp_client && command->render != resp_auth;
+        return command->render != resp_auth &&
+               !(command->render == resp_client && resp_is_word(call->args[1], "unpause"));
     if (resp->multi != MULTI_NONE)
         return command->render == resp_exec && resp->has_queued_write;
-    return (command->scope == SCOPE_WRITE && !resp_declares_no_writes(args, count)) ||
-           command->build == resp_pfcount;
+    return resp_may_write(call, false) || command->build == resp_pfcount;
+}
+
+/* Returns whether a script that has just been fetched must wait, now that its flags are known. */
+static bool resp_script_is_paused(struct edge_conn *conn)
+{
+    struct resp_call call = resp_call_of(conn, conn->ring.head);
+
+    if (conn->now >= resp_peer(conn->edge)->paused_until || call.command->build != resp_eval ||
+        call.slot->resp.step > 0)
+        return false;
+    resp_args(&call);
+    return resp_is_paused(&call);
 }
 
 /* Returns whether the command that has been parsed must wait while the peer learns the time. */
@@ -150,7 +163,12 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
         edge_conn_close(conn); /* the element would be lost */
     if (conn->phase == PHASE_CLOSED || !resp_may_begin(conn, resp->last))
         return STEP_WAIT;
-    resp->is_paused = resp_is_paused(resp, resp_peer(edge)->args, resp->parser.count);
+    call = (struct resp_call){.conn = conn,
+                              .resp = resp,
+                              .command = resp->last,
+                              .args = resp_peer(edge)->args,
+                              .count = resp->parser.count};
+    resp->is_paused = resp_is_paused(&call);
     resp->is_held = resp_wait_holds(resp, resp_peer(edge)->args, resp->parser.count);
     if (resp->is_paused || resp->is_held)
         return STEP_WAIT;
@@ -211,12 +229,15 @@ static bool resp_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
                 resp_free_slots(&conn->ring);
             resp->is_heavy = false;
         }
+        resp_message_flush(conn);
         if (resp->track)
             resp_track_late(conn);
         /* All other clients wait for a deletion under the namespace lock, and its parts have no
          * replies that take memory. Only resp_parts.c limits how many of them are in flight. */
         if (conn->output.size - conn->sent > EDGE_OUTPUT_HIGH ||
             (conn->ring.open >= conn->edge->config.pipeline_max && !resp->atomic.lock))
+            return false;
+        if (resp->due && (resp->is_paused = resp_script_is_paused(conn)))
             return false;
         if (resp->due)
             step = resp_step_due(conn);
@@ -257,10 +278,10 @@ static instant resp_deadline(const struct edge_conn *conn)
     uint64_t paced = (conn->input.size - conn->start) * (1000000 / EDGE_BODY_RATE_MIN);
     uint64_t least = conn->edge->config.header_timeout_us;
 
-    if (edge_ring_count(&conn->ring) > 0)
-        return INSTANT_NEVER; /* the input waits for an earlier command, and may be complete */
     if (resp_of(conn)->is_paused)
         return resp_peer(conn->edge)->paused_until;
+    if (edge_ring_count(&conn->ring) > 0)
+        return INSTANT_NEVER; /* the input waits for an earlier command, and may be complete */
     if (resp_of(conn)->is_held)
         return conn->now + HOLD_POLL_US;
     return instant_add(conn->since, paced > least ? paced : least);
@@ -279,7 +300,7 @@ static void resp_expire(struct edge_conn *conn)
 static size_t resp_held(const struct edge_conn *conn)
 {
     return resp_queue_held(resp_of(conn)) + resp_run_held(resp_of(conn)) +
-           resp_track_held(resp_of(conn));
+           resp_track_held(resp_of(conn)) + resp_of(conn)->pushes.size;
 }
 
 static bool resp_only_reads(const struct edge_conn *conn, uint32_t number)
@@ -301,6 +322,7 @@ static void resp_close(struct edge_conn *conn)
     list_remove(&resp->in_redis);
     blob_drop(&resp->functions);
     blob_drop(&resp->op_room.value);
+    buffer_close(&resp->pushes);
     free(resp->name);
     free(resp->spelled);
 }
@@ -314,6 +336,7 @@ static bool resp_open(struct edge_conn *conn)
     if (!peer->args && !(peer->args = calloc(config->args_max, sizeof *peer->args)))
         return false;
     resp->born = conn->now;
+    buffer_init(&resp->pushes, LISTENER_OUTPUT_MAX);
     list_init(&resp->in_redis);
     list_push_back(&peer->redis, &resp->in_redis);
     resp_use(resp, slice_text(config->resp_ns));

@@ -114,6 +114,7 @@ enum resp_verdict resp_stats_reset(struct resp_call *call)
     stats_add_scripts(edge);
     memset(stats, 0, sizeof *stats);
     stats->expired_base = stats_metric(edge, METRIC_KEYS_EXPIRED);
+    stats->fields_base = stats_metric(edge, METRIC_FIELDS_EXPIRED);
     stats->evicted_base = stats_metric(edge, METRIC_KEYS_EVICTED);
     return resp_ok(call);
 }
@@ -282,6 +283,8 @@ static void info_stats(struct edge_out *out, const struct resp_call *call)
     edge_put_number_header(
         out, "expired_keys:", stats_metric(edge, METRIC_KEYS_EXPIRED) - stats->expired_base);
     edge_put_number_header(
+        out, "expired_fields:", stats_metric(edge, METRIC_FIELDS_EXPIRED) - stats->fields_base);
+    edge_put_number_header(
         out, "evicted_keys:", stats_metric(edge, METRIC_KEYS_EVICTED) - stats->evicted_base);
     edge_put_number_header(out, "keyspace_hits:", stats->hits);
     edge_put_number_header(out, "keyspace_misses:", stats->misses);
@@ -376,10 +379,14 @@ static void info_keyspace(struct edge_out *out, const struct resp_call *call,
         edge_put_number(out, space->keys);
         EDGE_PUT(out, ",expires=");
         edge_put_number(out, count);
-        edge_put_number_header(out, ",avg_ttl=",
-                               count > 0 ? space->ttl_total_s / count * 1000 +
-                                               space->ttl_total_s % count * 1000 / count
-                                         : 0);
+        EDGE_PUT(out, ",avg_ttl=");
+        edge_put_number(out, count > 0 ? space->ttl_total_s / count * 1000 +
+                                             space->ttl_total_s % count * 1000 / count
+                                       : 0);
+        if (space->volatile_keys > 0) /* older programs expect three fields */
+            edge_put_number_header(out, ",keys_with_volatile_items=", space->volatile_keys);
+        else
+            EDGE_PUT(out, "\r\n");
     }
     if (result->spaces.is_partial)
         EDGE_PUT(out, "# Incomplete because of too many namespaces; use DBSIZE\r\n");

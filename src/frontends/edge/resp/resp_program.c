@@ -261,9 +261,10 @@ static bool program_is_possible(struct resp_call *first)
     const struct edge *edge = first->conn->edge;
     const struct resp *resp = first->resp;
 
-    /* The sequencer does not report which keys a script has read, or refuse commands by name. */
+    /* The sequencer does not report the keys or commands of a script, or refuse commands by name.
+     */
     return resp_is_together(first) && !resp->track && edge->wall_status == STATUS_OK &&
-           !resp_peer(edge)->was_isolated && !resp_is_full(resp) &&
+           !resp_peer(edge)->was_isolated && !resp_is_full(resp) && !resp_is_traced(edge) &&
            resp_may_also(first, SCOPE_READ);
 }
 
@@ -549,7 +550,8 @@ static enum resp_verdict program_failed(struct resp_call *call, const struct res
     struct program_output output = {.call = call};
     struct result failure = *result;
 
-    if (!program->is_write || (result->status == STATUS_TYPE && result->outcome == OUTCOME_NONE))
+    if (!program->is_write || result->status == STATUS_OBJECT_LOCK ||
+        (result->status == STATUS_TYPE && result->outcome == OUTCOME_NONE))
         failure.outcome = OUTCOME_NOT_STORED;
     if (failure.outcome == OUTCOME_NOT_STORED &&
         (program->is_blocking ||

@@ -230,11 +230,36 @@ RESP_RENDER(resp_subscribed)
     return RESP_DONE;
 }
 
+/* As in Valkey, the reply of a script or EXEC precedes the messages that it has published. */
+static bool pubsub_must_wait(const struct edge_conn *conn)
+{
+    return edge_ring_count(&conn->ring) > 0 &&
+           (resp_of(conn)->program ||
+            resp_slot_at(&conn->ring, conn->ring.head)->resp.command->is_compound);
+}
+
+void resp_message_flush(struct edge_conn *conn)
+{
+    struct buffer *pushes = &resp_of(conn)->pushes;
+    struct edge_out out;
+
+    if (pushes->size == 0 || pubsub_must_wait(conn))
+        return;
+    if (edge_push_begin(conn, &out, pushes->size)) {
+        edge_put_slice(&out, buffer_slice(pushes));
+        edge_push_end(conn, &out);
+    }
+    buffer_clear(pushes, 0);
+}
+
 bool resp_message(struct edge_conn *conn, const struct result *result)
 {
+    struct buffer *pushes = &resp_of(conn)->pushes;
+    bool waits = pushes->size > 0 || pubsub_must_wait(conn);
     static const char *const words[] = {"message", "pmessage", "smessage"};
     const struct result_heard *heard = result->kind == OP_PUBLISH ? result->publish.heard : NULL;
     struct edge_out out;
+    size_t size;
 
     if (!heard)
         return false;
@@ -246,8 +271,10 @@ bool resp_message(struct edge_conn *conn, const struct result *result)
         resp_track_hear(conn, heard->body);
         return true;
     }
-    if (!edge_push_begin(conn, &out,
-                         heard->body.size + heard->channel.size + heard->pattern.size + 96))
+    size = heard->body.size + heard->channel.size + heard->pattern.size + 96;
+    if (waits)
+        edge_out_begin(&out, pushes, size);
+    else if (!edge_push_begin(conn, &out, size))
         return true;
     pubsub_put_head(&out, resp_of(conn), heard->kind == LISTEN_PATTERN ? 4 : 3);
     resp_put_text(&out, words[heard->kind]);
@@ -255,7 +282,10 @@ bool resp_message(struct edge_conn *conn, const struct result *result)
         resp_put_bulk(&out, resp_channel(resp_of(conn), heard->pattern));
     resp_put_bulk(&out, resp_channel(resp_of(conn), heard->channel));
     resp_put_bulk(&out, heard->body);
-    edge_push_end(conn, &out);
+    if (!waits)
+        edge_push_end(conn, &out);
+    else if (!edge_out_end(&out, pushes->size) || !edge_has_memory(conn->edge))
+        edge_conn_abort(conn);
     return true;
 }
 

@@ -70,7 +70,7 @@ static bool run_start(struct resp_call *call, struct resp_run *run)
         return false;
     run->has_time = run->is_time_early = false;
     run->deletes = 0;
-    run->said.size = run->said_size = run->fed = 0;
+    run->said.size = run->said_size = run->fed = run->traced.size = 0;
     run->is_too_large = false;
     run->wall_ms = call->conn->edge->wall_ms;
     run->is_ours = call->command->build != resp_eval && call->command->render != resp_exec;
@@ -152,23 +152,17 @@ static struct slice run_here(struct resp_call *here, struct resp_run *run)
     return edge_out_end(&out, 0) ? buffer_slice(&run->here) : SLICE_NONE;
 }
 
-/* A random command is evaluated once for its reply and again at the commit, so it needs a seed. */
-static void run_seed(struct edge *edge, struct buffer *step, struct slice name)
-{
-    static const char *const names[] = {"hrandfield", "spop", "srandmember", "zrandmember"};
-
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (resp_is_word(name, names[i]))
-            bytes_store_u64(step->data + EDIT_NUMBER_AT, prng_next(&edge->prng) | 1);
-}
-
-/* Gives the step of `command` its random seed, or the keyspace event of the built-in program that
- * has called it. */
+/* Gives the step of `command` the keyspace event of the built-in program that has called it, or a
+ * seed: a random command is evaluated once for its reply and again at the commit. */
 static void run_mark_step(const struct resp_call *call, struct resp_run *run, struct slice command)
 {
+    static const char *const names[] = {"hrandfield", "spop", "srandmember", "zrandmember"};
     uint32_t count;
 
-    run_seed(call->conn->edge, &run->step, command);
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (resp_is_word(command, names[i]))
+            bytes_store_u64(run->step.data + EDIT_NUMBER_AT,
+                            prng_next(&call->conn->edge->prng) | 1);
     if (run->is_writing && run->are_ours[run->depth - 1])
         redis_step_within(run->step.data, command,
                           run->depth > 1 ? script_call(run->stack[run->depth - 2], &count)[0]
@@ -289,6 +283,8 @@ static void run_on(struct resp_call *call, struct resp_run *run, struct slice re
         if (reply.size > 0 && !run->are_ours[run->depth - 1])
             resp_script_count(call, run, reply);
         state = script_resume(run->stack[run->depth - 1], reply);
+        if (!run->are_ours[run->depth - 1])
+            run->called = call->conn->now;
         run->fed += run->depth == 1 ? reply.size : 0;
         script_delete(over);
         over = NULL;

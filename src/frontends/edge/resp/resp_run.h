@@ -95,10 +95,12 @@ struct resp_run {
     uint64_t expiry, default_expiry; /* wall ms: of the key that is being copied; of a new key */
     struct buffer here;              /* a reply that needed nobody */
     struct buffer said;              /* messages to publish (resp_run_publish.c) */
-    size_t fed;          /* bytes of replies that the outermost script has received in this pass */
-    size_t counted;      /* bytes of the reply of EXEC that `reply` has, with subscriber counts */
-    bool is_unconfirmed; /* a message of a script may not have reached a majority */
-    uint64_t count_at;   /* `fed` at the PUBLISH that is out */
+    size_t fed;           /* bytes of replies that the outermost script has received in this pass */
+    size_t counted;       /* bytes of the reply of EXEC that `reply` has, with subscriber counts */
+    bool is_unconfirmed;  /* a message of a script may not have reached a majority */
+    uint64_t count_at;    /* `fed` at the PUBLISH that is out */
+    struct buffer traced; /* commands of this pass for MONITOR and SLOWLOG, as steps */
+    instant called;       /* when the present command of the script began */
     struct buffer reply;
     size_t said_size;         /* of those that are out */
     instant begun;            /* this try */
@@ -193,6 +195,11 @@ bool resp_run_put_move(struct resp_call *call, const struct resp_run *run, struc
 bool resp_script_may_call(struct resp_call *here, struct resp_run *run, bool is_read_only);
 /* resp_script_count counts the command that a client's script has called, given its reply. */
 void resp_script_count(struct resp_call *call, struct resp_run *run, struct slice reply);
+
+/* --- resp_slow.c */
+/* resp_trace_keep keeps the command that a client's script has called, if MONITOR or SLOWLOG wants
+ * it. resp_slow_note reports it if this pass of the script is the last. */
+void resp_trace_keep(const struct resp_call *call, struct resp_run *run);
 
 /* --- resp_scan.c: KEYS and SCAN in a script. FAULT: call->fault. */
 /* resp_listing_begin checks the arguments. OP: run->asked is RUN_LIST. */

@@ -73,6 +73,7 @@ void resp_run_close(struct resp *resp)
     buffer_close(&run->step);
     buffer_close(&run->here);
     buffer_close(&run->said);
+    buffer_close(&run->traced);
     buffer_close(&run->reply);
     free(run);
 }
@@ -84,7 +85,7 @@ size_t resp_run_held(const struct resp *resp)
 
     if (!run)
         return 0;
-    held = run->step.size + run->said.size + run->reply.size + run->key_bytes +
+    held = run->step.size + run->said.size + run->traced.size + run->reply.size + run->key_bytes +
            run->listing.keys[0].size + run->listing.keys[1].size;
     for (uint32_t i = 0; i < run->depth; i++)
         held += script_size(run->stack[i]);
@@ -110,6 +111,7 @@ struct resp_run *resp_run_new(struct resp_call *call)
     buffer_init(&run->step, VALUE_SIZE_MAX);
     buffer_init(&run->here, VALUE_SIZE_MAX);
     buffer_init(&run->said, VALUE_SIZE_MAX);
+    buffer_init(&run->traced, RESP_SCRIPT_MEMORY);
     buffer_init(&run->reply, EDGE_REPLY_MAX);
     call->resp->run = run;
     return run;

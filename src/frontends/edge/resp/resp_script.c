@@ -142,6 +142,28 @@ bool resp_script_has_flag(struct slice text, const char *flag)
     return end && memmem(text.data, (size_t)(end - text.data), flag, strlen(flag));
 }
 
+bool resp_may_write(const struct resp_call *call, bool if_unknown)
+{
+    const struct resp_command *command = call->command;
+    const struct shared_script *script;
+    struct resp_function function;
+
+    if (command->scope != SCOPE_WRITE || command->build != resp_eval)
+        return command->scope == SCOPE_WRITE && command->render != resp_replicas;
+    if (resp_is_fcall(command)) {
+        struct blob *row =
+            call->resp->functions ? call->resp->functions : resp_shared_functions(call);
+
+        return resp_function_find(blob_slice(row), call->args[1], &function)
+                   ? !(function.flags & SCRIPT_NO_WRITES)
+                   : if_unknown;
+    }
+    if (command->name[4] != 's')
+        return !resp_script_has_flag(call->args[1], "no-writes");
+    script = resp_shared_find(call->conn->edge, call->args[1]);
+    return script ? !resp_script_has_flag(blob_slice(script->text), "no-writes") : if_unknown;
+}
+
 /* Returns whether a command of a script depends on the selected database. */
 static bool script_uses_database(const struct resp_command *command)
 {
@@ -190,6 +212,8 @@ void resp_script_count(struct resp_call *call, struct resp_run *run, struct slic
     if (is_error)
         resp_stats_error(edge, reply);
     call->slot->has_counted_error = is_error;
+    if (command && !run->is_rejected)
+        resp_trace_keep(call, run);
 }
 
 /* Takes the client's libraries from the cache, unless that is old or lacks the function. */
@@ -296,7 +320,8 @@ RESP_BUILD(resp_eval)
     /* The owner of a key does not know the client's token, so it cannot refuse to read. Nor
      * does it refuse single commands in a full database. */
     call->slot->resp.is_run = input.key_count != 1 || input.is_read_only || input.is_library ||
-                              !resp_may_also(call, SCOPE_READ) || resp_is_full(call->resp);
+                              !resp_may_also(call, SCOPE_READ) || resp_is_full(call->resp) ||
+                              resp_is_traced(call->conn->edge);
     if (call->slot->resp.is_run)
         return resp_run(call);
     if (!resp_key(call, call->args[3]))
@@ -316,6 +341,9 @@ RESP_RENDER(resp_evaled)
 
     if (call->slot->resp.is_run)
         return resp_ran(call, result);
+    call->slot->resp.is_run = result->status == STATUS_OBJECT_LOCK; /* it may only read */
+    if (call->slot->resp.is_run)
+        return RESP_OP;
     if (result->status == STATUS_OK && result->value_count > 0) {
         in = reader_over(result->values[0].body);
         call->slot->resp.is_run = edit_take_answer(&in).kind == ANSWER_NOT_LOCAL;

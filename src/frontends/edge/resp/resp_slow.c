@@ -1,8 +1,8 @@
 /* resp_slow.c: SLOWLOG, the newest commands of this peer that took long: from when they were here
- * until they were answered, so with the way to the owners of their keys and back. Who waits for
- * something to come, as BLPOP does, is not slow. LATENCY and MONITOR are here too. */
+ * until they were answered, so with the way to the owners of their keys and back. The wait of a
+ * blocking command such as BLPOP does not count. LATENCY and MONITOR are here too. */
 #include "hash.h"
-#include "resp.h"
+#include "resp_run.h"
 
 #define SLOW_ARGS 32u  /* of a command; the last one says how many more there were */
 #define SLOW_TEXT 128u /* bytes of each */
@@ -39,18 +39,18 @@ static void slow_put_args(struct edge_out *out, const struct resp_call *call)
     resp_put_text(out, more);
 }
 
-void resp_slow_note(struct resp_call *call)
+static bool slow_is_long(const struct edge *edge, uint64_t took)
+{
+    return resp_peer(edge)->slow_us >= 0 && took >= (uint64_t)resp_peer(edge)->slow_us;
+}
+
+static void slow_add(const struct resp_call *call, uint64_t took)
 {
     struct edge *edge = call->conn->edge;
-    uint64_t took = call->conn->now - call->slot->asked;
     struct edge_slow *slow = &resp_peer(edge)->slow[resp_peer(edge)->slow_count % RESP_SLOW_MAX];
     char from[ADDRESS_TEXT_MAX] = "";
     struct edge_out out;
 
-    if (call->slot->asked == 0 || resp_peer(edge)->slow_us < 0 ||
-        took < (uint64_t)resp_peer(edge)->slow_us || call->slot->is_patient)
-        return;
-    resp_args(call);
     buffer_clear(&slow->text, 0);
     slow->text.max = SLOW_ARGS * (SLOW_TEXT + 128) + EDGE_HEAD_MAX;
     slow->number = resp_peer(edge)->slow_count++;
@@ -223,27 +223,31 @@ static void monitor_put_word(struct edge_out *out, struct slice word)
     EDGE_PUT(out, "\"");
 }
 
-static void monitor_put(struct edge_out *out, const struct resp_call *call)
+/* Clients parse the database as a number, so a name goes before the address instead. */
+static void monitor_put(struct edge_out *out, const struct resp_call *call, bool is_lua)
 {
     const struct edge *edge = call->conn->edge;
     int database = edge_database_number(edge, SLICE_NONE, resp_ns(call->resp));
     bool has_token = call->command->render == resp_auth || call->command->render == resp_hello;
     char text[ADDRESS_TEXT_MAX];
 
-    (void)snprintf(text, sizeof text, "+%llu.%06u [", (unsigned long long)(edge->wall_us / 1000000),
-                   (unsigned)(edge->wall_us % 1000000));
+    (void)snprintf(text, sizeof text, "+%llu.%06u [%d ",
+                   (unsigned long long)(edge->wall_us / 1000000),
+                   (unsigned)(edge->wall_us % 1000000), database < 0 ? 0 : database);
     edge_put_text(out, text);
-    edge_put_slice(out, database < 0 ? resp_ns(call->resp)
-                                     : slice_text(resp_number_text(text, database)));
-    edge_put_texts(out, " ",
-                   call->conn->remote.family ? address_format(&call->conn->remote, text) : "?:0",
+    if (database < 0)
+        edge_put_slice(out, resp_ns(call->resp));
+    edge_put_texts(out, database < 0 ? "@" : "",
+                   is_lua                      ? (database < 0 ? "lua:0" : "lua")
+                   : call->conn->remote.family ? address_format(&call->conn->remote, text)
+                                               : "?:0",
                    "]", NULL);
     for (uint32_t i = 0; i < call->count; i++)
         monitor_put_word(out, i > 0 && has_token ? slice_text("(redacted)") : call->args[i]);
     EDGE_PUT(out, "\r\n");
 }
 
-void resp_monitor_feed(struct resp_call *call)
+void resp_monitor_feed(struct resp_call *call, bool is_lua)
 {
     struct edge *edge = call->conn->edge;
     size_t size = 2 * ADDRESS_TEXT_MAX;
@@ -262,10 +266,57 @@ void resp_monitor_feed(struct resp_call *call)
             (to->base.ring.open > 0 && to->base.output.size > 0 && !edge_has_memory(edge))) {
             edge_conn_close(&to->base);
         } else if (edge_push_begin(&to->base, &out, size)) {
-            monitor_put(&out, call);
+            monitor_put(&out, call, is_lua);
             edge_push_end(&to->base, &out);
         }
         if (edge->config.closed)
             edge->config.closed(edge->config.context, &to->base);
     }
+}
+
+/* --- finished commands, and those of their scripts */
+
+void resp_trace_keep(const struct resp_call *call, struct resp_run *run)
+{
+    uint32_t count;
+    const struct slice *args = script_call(run->stack[run->depth - 1], &count);
+    uint64_t took = call->conn->now - run->called;
+    size_t at = run->traced.size;
+
+    if ((resp_is_traced(call->conn->edge) || slow_is_long(call->conn->edge, took)) &&
+        redis_step_put(&run->traced, EDIT_CALL, false, args, count))
+        bytes_store_u64(run->traced.data + at + EDIT_NUMBER_AT, took);
+}
+
+static void trace_report(const struct resp_call *call, struct edit_step step)
+{
+    struct edge *edge = call->conn->edge;
+    struct slice *args = resp_peer(edge)->args;
+    struct edge_fault fault; /* call->fault may be in use */
+    struct resp_call inner = {
+        .conn = call->conn, .resp = call->resp, .args = args, .fault = &fault};
+
+    for (struct reader in = reader_over(step.text);
+         reader_left(&in) > 0 && inner.count < edge->config.args_max;)
+        args[inner.count++] = read_slice(&in, read_u32(&in));
+    inner.command = resp_peer(edge)->find_command(args[0]);
+    if (slow_is_long(edge, (uint64_t)step.number))
+        slow_add(&inner, (uint64_t)step.number);
+    if (resp_peer(edge)->monitors > 0)
+        resp_monitor_feed(&inner, true);
+}
+
+void resp_slow_note(struct resp_call *call)
+{
+    const struct resp_run *run = call->resp->run;
+    uint64_t took = call->slot->is_patient ? 0 : call->conn->now - call->slot->asked;
+    struct reader in = reader_over(run ? buffer_slice(&run->traced) : SLICE_NONE);
+    bool is_long = call->slot->asked != 0 && slow_is_long(call->conn->edge, took);
+
+    while (reader_left(&in) > 0)
+        trace_report(call, edit_take(&in));
+    if (!is_long)
+        return;
+    resp_args(call);
+    slow_add(call, took);
 }

@@ -11,11 +11,6 @@
 
 /* --- answers */
 
-static size_t resp_room(const struct result *result)
-{
-    return REPLY_ROOM + (result && result->value_count ? result->values[0].body.size : 0);
-}
-
 /* Tells whether the client has ended its input for so long that it has gone, and will not hear of a
  * long walk over keys: one that waits for an answer looks the same. */
 static bool resp_is_alone(const struct edge_conn *conn)
@@ -147,7 +142,9 @@ static void resp_render(struct resp_call *call, enum resp_verdict verdict,
     struct edge_conn *conn = call->conn;
     struct edge_reply answer;
 
-    edge_reply_begin(conn, call->number, &answer, resp_room(result));
+    edge_reply_begin(conn, call->number, &answer,
+                     REPLY_ROOM +
+                         (result && result->value_count ? result->values[0].body.size : 0));
     call->out = &answer.out;
     if (call->resp->run && resp_wait_has_left(call)) { /* even if that op has failed */
         resp_finish(call, &answer, RESP_DONE, NULL);
@@ -428,11 +425,6 @@ static bool resp_is_sound(struct resp_call *call)
              resp_is_redirected(call, resp_first_key(call)));
 }
 
-bool resp_declares_no_writes(const struct slice *args, uint32_t count)
-{
-    return count > 1 && resp_is_word(args[0], "eval") && resp_script_has_flag(args[1], "no-writes");
-}
-
 /* Returns the number of keys that a command deletes by name. */
 static uint32_t resp_deleted_keys(const struct resp_call *call)
 {
@@ -448,8 +440,10 @@ static void resp_wait_for_exec(struct resp_call *call)
 
     call->resp->queued++;
     call->resp->queued_deletes += resp_deleted_keys(call);
-    call->resp->has_queued_write |=
-        call->command->scope == SCOPE_WRITE && !resp_declares_no_writes(call->args, call->count);
+    /* A function may be replaced before EXEC. */
+    call->resp->has_queued_write |= resp_is_fcall(call->command)
+                                        ? call->command->scope == SCOPE_WRITE
+                                        : resp_may_write(call, true);
     edge_reply_begin(call->conn, call->number, &answer, REPLY_ROOM);
     EDGE_PUT(&answer.out, "+QUEUED\r\n");
     resp_reply_end(call, &answer);
@@ -497,7 +491,7 @@ enum edge_step resp_begin(struct resp_call *call)
         return STEP_AGAIN;
     }
     if (resp_peer(call->conn->edge)->monitors > 0)
-        resp_monitor_feed(call);
+        resp_monitor_feed(call, false);
     if (is_in_multi) {
         resp_wait_for_exec(call);
         return STEP_AGAIN;

@@ -179,12 +179,8 @@ RESP_BUILD(resp_xread)
 static struct slice stream_after_wait(const struct resp_call *call, const struct stream_ask *ask,
                                       struct slice reply)
 {
-    bool is_other_type = slice_has_prefix(reply, slice_text("-WRONGTYPE"));
-
-    if (is_other_type && !ask->in_group)
+    if (slice_has_prefix(reply, slice_text("-WRONGTYPE")) && !ask->in_group)
         return slice_text(resp_null_array(call->resp));
-    if (is_other_type)
-        return slice_text("-UNBLOCKED the stream key no longer exists\r\n");
     if (slice_has_prefix(reply, slice_text("-NOGROUP")))
         return slice_text("-NOGROUP the stream or its consumer group no longer exists\r\n");
     return reply;

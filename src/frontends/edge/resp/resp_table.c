@@ -514,17 +514,12 @@ static enum resp_verdict acl_user(struct resp_call *call)
     return RESP_DONE;
 }
 
+/* USERS and WHOAMI */
 static enum resp_verdict acl_users(struct resp_call *call)
 {
-    resp_put_count(call->out, 1);
-    resp_put_text(call->out, "default");
-    return RESP_DONE;
-}
-
-static enum resp_verdict acl_who(struct resp_call *call)
-{
-    resp_put_text(call->out, "default");
-    return RESP_DONE;
+    if (resp_is_word(call->args[1], "users"))
+        resp_put_count(call->out, 1);
+    return resp_reply_bulk(call, slice_text("default"));
 }
 
 static enum resp_verdict acl_refuse(struct resp_call *call)
@@ -540,7 +535,7 @@ static const struct resp_word acl_words[] = {{"cat", 2, 3, acl_categories},
                                              {"list", 2, 2, acl_list},
                                              {"setuser", 3, UINT32_MAX, acl_refuse},
                                              {"users", 2, 2, acl_users},
-                                             {"whoami", 2, 2, acl_who},
+                                             {"whoami", 2, 2, acl_users},
                                              {0}};
 
 RESP_RENDER(resp_acl)

@@ -355,7 +355,7 @@ struct resp_track_state resp_track_state(const struct resp *resp)
     return state;
 }
 
-/* Adds a prefix of BCAST, unless the list has it. False: call->fault. */
+/* Adds a prefix of BCAST, unless an earlier command has. False: call->fault. */
 static bool track_add_prefix(struct resp_call *call, struct buffer *prefixes, struct slice prefix)
 {
     struct reader in = reader_over(buffer_slice(prefixes));
@@ -367,15 +367,14 @@ static bool track_add_prefix(struct resp_call *call, struct buffer *prefixes, st
         return false;
     for (unsigned count = 1; reader_left(&in) > 0; count++) {
         struct slice other = read_slice(&in, read_u16(&in));
+        bool is_old = call->resp->track && in.at <= call->resp->track->prefixes.size;
 
-        if (slice_equal(other, name))
+        if (is_old && slice_equal(other, name))
             return true;
         if (count == TRACK_PREFIXES_MAX)
             return edge_refuse(call->fault, PROBLEM_TOO_LARGE,
                                "a client may track at most 1024 prefixes");
         if (slice_has_prefix(other, name) || slice_has_prefix(name, other)) {
-            bool is_old = call->resp->track && in.at <= call->resp->track->prefixes.size;
-
             edge_text_copy(texts[!is_old], sizeof texts[0], prefix);
             edge_text_copy(texts[is_old], sizeof texts[0],
                            other.size > 0 ? keyname_key(other, key) : other);

@@ -277,6 +277,32 @@ TEST(test_PAUSE_holds_writes_until_it_ends)
     owner_close(owner);
 }
 
+TEST(test_a_write_pause_goes_by_the_flags_of_a_script)
+{
+    for (unsigned writes = 0; writes < 2; writes++) {
+        struct owner *owner = owner_open_together();
+        char words[64];
+
+        owner_says(owner, "CLIENT PAUSE 50000 WRITE", "+OK\r\n");
+        (void)snprintf(words, sizeof words, "EVALSHA %.40s 0",
+                       owner_ask(owner, writes ? "SCRIPT LOAD return~2"
+                                               : "SCRIPT LOAD #!lua~flags=no-writes\nreturn~2") +
+                           5);
+        assert_string_equal(owner_ask_all(owner, words), writes ? "" : ":2\r\n");
+        owner_close(owner);
+    }
+}
+
+TEST(test_a_full_pause_holds_CLIENT_except_UNPAUSE)
+{
+    struct owner *owner = owner_open();
+
+    assert_string_equal(
+        owner_ask_all(owner, "CLIENT PAUSE 9;CLIENT UNPAUSE;CLIENT PAUSE 9;CLIENT ID"),
+        "+OK\r\n+OK\r\n+OK\r\n");
+    owner_close(owner);
+}
+
 TEST(test_a_long_pause_and_wrong_arguments)
 {
     struct owner *owner = owner_open();

@@ -337,3 +337,18 @@ TEST(test_a_transaction_names_the_subcommand_that_it_refuses)
                "-ERR Command 'client|reply' not allowed inside a transaction\r\n");
     owner_close(owner);
 }
+
+TEST(test_a_script_that_only_reads_runs_despite_object_lock)
+{
+    struct owner *owner = owner_open_together();
+    const struct result refusal = {.kind = OP_UPDATE, .status = STATUS_OBJECT_LOCK};
+
+    owner_other(owner, "SET a 5");
+    assert_true(redis_ask(&owner->client, "EVAL return~redis.call('get',KEYS[1]) 1 a"));
+    while (owner->client.op.kv.update != UPDATE_EDIT ||
+           !redis_steps_only_read(owner->client.op.kv.body))
+        assert_true(redis_reply(&owner->client, &refusal));
+    assert_false(owner_answer(owner));
+    redis_hears(&owner->client, "$1\r\n5\r\n");
+    owner_close(owner);
+}

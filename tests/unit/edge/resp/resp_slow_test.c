@@ -1,6 +1,6 @@
 /* resp_slow_test.c: commands that took long, the newest first. */
 #include "resp/resp.h"
-#include "resp_client.h"
+#include "resp_owner.h"
 
 /* Sends a command, and has it answered after so many ms. */
 static void take(struct client *client, const char *words, unsigned ms)
@@ -161,4 +161,48 @@ TEST(test_histograms_name_subcommands)
     assert_false(redis_ask(&client, "LATENCY HISTOGRAM CLIENT|getname"));
     assert_has(client_take(&client), "*2\r\n$14\r\nclient|getname\r\n");
     client_close(&client);
+}
+
+/* The first attempt loses against another client, and must not be reported. */
+TEST(test_monitor_shows_the_commands_of_a_script_once)
+{
+    struct owner *owner = owner_open_together();
+    struct client monitor = {.edge = owner->client.edge,
+                             .conn = edge_conn_new(owner->client.edge, LISTENER_RESP, true, 0)};
+    const char *text;
+
+    take(&monitor, "MONITOR", 0);
+    assert_true(redis_ask(&owner->client, "EVAL return~redis.call('incr',KEYS[1]) 1 a"));
+    assert_true(owner_answer(owner));
+    owner_other(owner, "SET a 5");
+    while (owner_answer(owner))
+        continue;
+    redis_hears(&owner->client, ":6\r\n");
+    text = client_take(&monitor);
+    assert_has(text, " [0 strong@?:0] \"EVAL\"");
+    assert_non_null(strstr(text, "@lua"));
+    assert_string_equal(strstr(text, "@lua"), "@lua:0] \"incr\" \"a\"\r\n");
+    edge_conn_delete(monitor.conn);
+    owner_close(owner);
+}
+
+TEST(test_a_threshold_of_zero_logs_blocking_commands_and_those_of_scripts)
+{
+    struct owner *owner = owner_open_together();
+    const char *const commands[][2] = {
+        {"EVAL redis.call('rpush',KEYS[1],1) 1 a", "$5\r\nrpush\r\n"},
+        {"BLPOP a 0", "$5\r\nBLPOP\r\n"}};
+    char text[256];
+
+    owner->now = 1;
+    resp_peer(owner->client.edge)->slow_us = 0;
+    for (unsigned i = 0; i < 2; i++) {
+        size_t size = redis_spell(text, sizeof text, commands[i][0]);
+
+        assert_int_equal(edge_conn_receive(owner->client.conn, 1, slice_of(text, size)), STATUS_OK);
+        for (bool is_open = redis_next(&owner->client); is_open;)
+            is_open = owner_answer(owner);
+        assert_has(owner_ask(owner, "SLOWLOG GET 2"), commands[i][1]);
+    }
+    owner_close(owner);
 }

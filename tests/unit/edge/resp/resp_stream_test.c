@@ -93,3 +93,17 @@ TEST(test_the_last_ids_of_several_streams_are_of_one_moment)
                 "*1\r\n*2\r\n$1\r\na\r\n*1\r\n*2\r\n$3\r\n2-1\r\n*2\r\n$1\r\ng\r\n$1\r\nw\r\n");
     owner_close(owner);
 }
+
+TEST(test_a_blocked_consumer_learns_that_its_key_has_another_type)
+{
+    struct owner *owner = owner_open();
+    bool is_open;
+
+    (void)owner_ask(owner, "XGROUP CREATE c g $ MKSTREAM");
+    for (is_open = redis_ask(&owner->client, "XREADGROUP GROUP g me BLOCK 0 STREAMS c >"); is_open;
+         is_open = owner_answer(owner))
+        if (owner->client.op.wait_ms)
+            owner_other(owner, "SET c v");
+    assert_has(client_take(&owner->client), "-WRONGTYPE");
+    owner_close(owner);
+}

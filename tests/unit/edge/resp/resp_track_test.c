@@ -226,3 +226,15 @@ TEST(test_a_script_is_tracked_only_if_it_reads)
     }
     owner_close(owner);
 }
+
+TEST(test_a_prefix_must_not_be_repeated_in_one_command)
+{
+    struct client client;
+
+    track(&client, "CLIENT TRACKING ON BCAST PREFIX a");
+    assert_false(redis_ask(&client, "CLIENT TRACKING ON BCAST PREFIX a"));
+    redis_hears(&client, "+OK\r\n");
+    assert_false(redis_ask(&client, "CLIENT TRACKING ON BCAST PREFIX b PREFIX b"));
+    assert_has(client_take(&client), "-ERR Prefix 'b' overlaps");
+    client_close(&client);
+}
