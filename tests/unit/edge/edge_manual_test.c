@@ -258,19 +258,59 @@ TEST(test_policies)
 
 /* --- commands of Redis clients */
 
+/* Appends the name of a command in capitals, after a comma unless it is the first. */
+static void redis_name_put(char *text, size_t size, const char *name)
+{
+    size_t at = strlen(text);
+
+    assert_true(at + strlen(name) + 5 <= size);
+    snprintf(text + at, size - at, "%s`%s`", at > 0 ? ", " : "", name);
+    for (char *c = text + at; *c; c++)
+        *c = (char)(*c >= 'a' ? *c - 32 : *c);
+}
+
 TEST(test_redis_commands)
+{
+    static const char *const groups[] = {"generic",     "string",     "bitmap",       "hash",
+                                         "list",        "set",        "sorted-set",   "geo",
+                                         "hyperloglog", "stream",     "transactions", "scripting",
+                                         "pubsub",      "connection", "server",       "cluster"};
+    const struct resp_command *command;
+    size_t listed = 0;
+    struct page page;
+
+    page_begin(&page, "docs/reference/redis.md",
+               "| Group | In every namespace | Only in strong namespaces |");
+    for (size_t group = 0; group < sizeof groups / sizeof *groups; group++) {
+        char names[2][1024] = {""};
+
+        for (size_t i = 0; (command = resp_command_at(i)); i++) {
+            if (strcmp(command->group, groups[group]) != 0)
+                continue;
+            listed++;
+            if (strcmp(command->summary, "Not supported") != 0)
+                redis_name_put(names[strstr(command->difference, "strong namespaces only") ==
+                                     command->difference],
+                               sizeof *names, command->name);
+        }
+        page_row(&page, groups[group], names[0], names[1], NULL);
+    }
+    assert_null(resp_command_at(listed));
+    page_end(&page);
+}
+
+TEST(test_redis_subcommands)
 {
     const struct resp_command *command;
     struct page page;
 
-    page_begin(&page, "docs/reference/redis.md", "| Command | Group | Description | Notes |");
+    page_begin(&page, "docs/reference/redis.md", "| Command | Purpose and subcommands |");
     for (size_t i = 0; (command = resp_command_at(i)); i++) {
-        char name[32];
+        char name[32] = "";
 
-        snprintf(name, sizeof name, "`%s`", command->name);
-        for (char *c = name; *c; c++)
-            *c = (char)(*c >= 'a' ? *c - 32 : *c);
-        page_row(&page, name, command->group, command->summary, command->difference, NULL);
+        redis_name_put(name, sizeof name, command->name);
+        if (strchr(command->summary, '('))
+            page_row(&page, name, command->summary, NULL);
     }
     page_end(&page);
 }
