@@ -284,7 +284,8 @@ bool resp_message(struct edge_conn *conn, const struct result *result)
     resp_put_bulk(&out, heard->body);
     if (!waits)
         edge_push_end(conn, &out);
-    else if (!edge_out_end(&out, pushes->size) || !edge_has_memory(conn->edge))
+    else if (!edge_out_end(&out, pushes->size) ||
+             (pushes->size > EDGE_OUTPUT_HIGH && !edge_has_memory(conn->edge)))
         edge_conn_abort(conn);
     return true;
 }

@@ -308,7 +308,7 @@ static void trace_report(const struct resp_call *call, struct edit_step step)
 
 void resp_slow_note(struct resp_call *call)
 {
-    const struct resp_run *run = call->resp->run;
+    const struct resp_run *run = resp_run_of(call);
     uint64_t took = call->slot->is_patient ? 0 : call->conn->now - call->slot->asked;
     struct reader in = reader_over(run ? buffer_slice(&run->traced) : SLICE_NONE);
     bool is_long = call->slot->asked != 0 && slow_is_long(call->conn->edge, took);
