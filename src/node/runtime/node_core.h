@@ -417,6 +417,8 @@ void node_persist(struct node *node);
 /* The next write stores the limit of the HLC anew, even a lower one; or that and all lists. */
 void node_persist_clock(struct node *node);
 void node_persist_again(struct node *node);
+/* Returns how far the restart of any peer can move the HLC ahead of the wall clock. */
+uint64_t node_restart_lead_ms(const struct node *node);
 /* Stores this peer's incarnation at once. Others would take a start below it for a replay. */
 void node_persist_incarnation(struct node *node, uint64_t incarnation);
 uint64_t node_persisted_incarnation(const struct node *node);

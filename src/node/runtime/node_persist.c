@@ -143,14 +143,18 @@ static uint64_t persist_promised(struct node *node, struct store_row *row)
     return node->state.persist->promised_limit;
 }
 
+uint64_t node_restart_lead_ms(const struct node *node)
+{
+    return node->history.on_count > 0 ? HLC_AHEAD_HISTORY_MS : HLC_AHEAD_MS;
+}
+
 /* Returns where the HLC begins after a restart. The jumps of several restarts must not add up, or
  * no snapshot could be opened. An HLC that is ahead of the wall clock hardly moves, so a small
  * margin is enough. */
 static uint64_t persist_hlc_limit(const struct node *node)
 {
     uint64_t last_ms = crdt_stamp_ms(node->clock.last);
-    uint64_t limit_ms =
-        node->wall_ms + (node->history.on_count > 0 ? HLC_AHEAD_HISTORY_MS : HLC_AHEAD_MS);
+    uint64_t limit_ms = node->wall_ms + node_restart_lead_ms(node);
 
     return limit_ms > last_ms + HLC_COUNTER_MS ? limit_ms : last_ms + HLC_COUNTER_MS;
 }

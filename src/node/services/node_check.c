@@ -197,7 +197,7 @@ static uint64_t check_stamp(struct node *node, const struct catalog_instance *in
 
     for (unsigned i = 0; catalog_said(instance, i, &report); i++)
         latest = report.stamp > latest ? report.stamp : latest;
-    return crdt_clock_next(&node->clock, node->wall_ms, latest);
+    return node_services_stamp(node, latest);
 }
 
 /* --- what they say */

@@ -20,6 +20,7 @@
 #define FORGET_US INSTANT_S(600)
 #define LEARN_US INSTANT_S(10) /* after its start, a peer waits so long for another's catalog */
 #define LEARN_PEERS 3u
+#define STAMP_SPREAD 4096u    /* a sixteenth of the timestamps in a millisecond */
 #define BEAT_MS 500u          /* the answer to a heartbeat waits so long for its effect */
 #define LOAD_US INSTANT_S(60) /* what an instance says of its load counts for so long */
 
@@ -80,14 +81,38 @@ static void service_spread(struct node *node, const struct message *message, uns
     }
 }
 
+/* The catalog cannot order two changes with the same timestamp. Peers that react to one event would
+ * often issue the same one, above all while the HLC is ahead and only counts. */
+uint64_t node_services_stamp(struct node *node, uint64_t above)
+{
+    uint64_t stamp = crdt_clock_next(&node->clock, node->wall_ms, above);
+
+    return crdt_clock_next(&node->clock, node->wall_ms,
+                           stamp + crdt_etag(node->actor, stamp) % STAMP_SPREAD);
+}
+
+/* Returns a timestamp that a change of an entry must exceed. While this peer was down, another one
+ * may have changed the entry with an HLC that was ahead. Until that time has passed, a change made
+ * here would lose against the earlier one, unless it is as far ahead. */
+static uint64_t service_floor(const struct node *node, const struct catalog_instance *known)
+{
+    uint64_t last, missed;
+
+    if (!known)
+        return 0;
+    last = known->stamp > known->marked ? known->stamp : known->marked;
+    missed = crdt_stamp_of(node_wall_ago(node, (node->now - node->started) / 1000) +
+                           node_restart_lead_ms(node) + CRDT_CLOCK_ERROR_MS);
+    return node->state.services->is_restored && missed > last ? missed : last;
+}
+
 static enum status node_services_change(struct node *node, struct message_service *told,
                                         uint64_t task)
 {
     const struct catalog_instance *known = catalog_find(node->catalog, told->home, told->id);
     struct slice id = effects_copy(node->fx, told->id); /* what is told may be of `known` */
     struct message message = {.kind = MESSAGE_SERVICE};
-    uint64_t last = !known ? 0 : known->stamp > known->marked ? known->stamp : known->marked;
-    uint64_t now = crdt_clock_next(&node->clock, node->wall_ms, last);
+    uint64_t now = node_services_stamp(node, service_floor(node, known));
     enum status status;
 
     if (told->stamp == SERVICE_NOW)
@@ -121,6 +146,7 @@ static void service_merge(struct node *node, uint64_t peer, const struct message
     struct message_service news = *told;
 
     if (peer == 0) {
+        node->state.services->is_restored = true;
         if (catalog_restore(node->catalog, told) == STATUS_OK)
             node_services_wake(node);
         return;

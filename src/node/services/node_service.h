@@ -49,6 +49,7 @@ struct node_services {
     instant forget_at;   /* what was taken out long ago is dropped */
     bool has_agreed;     /* another peer has had the same catalog since this one started */
     bool has_compared;   /* the catalog has been up to date at some time since the start */
+    bool is_restored;    /* the catalog was read from the disk, so it may have missed changes */
     bool has_reported;   /* checks_report_lost has run */
     uint8_t learn_count; /* of members whose catalog was requested at the start */
 };

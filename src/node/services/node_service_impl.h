@@ -10,6 +10,8 @@
 void node_services_news(struct node *node);
 /* And who checks what is looked at anew. */
 void node_services_wake(struct node *node);
+/* Issues a timestamp above `above` for a change or a health report. */
+uint64_t node_services_stamp(struct node *node, uint64_t above);
 /* Tells everybody of an instance what is new, which has the stamp SERVICE_NOW; `task` (0: none)
  * hears when it is durable. */
 #define SERVICE_NOW UINT64_MAX

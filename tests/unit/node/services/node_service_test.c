@@ -103,6 +103,31 @@ TEST(test_A2_what_went_stays_away_when_all_restart)
     net_delete(net);
 }
 
+TEST(test_A2_a_registration_after_a_restart_outranks_the_removal_that_it_missed)
+{
+    struct net *net = net_formed(3, 3);
+
+    service_put(net, 1, "web-1", CHECK_HTTP);
+    net_run(net, 1000);
+    net_kill(net, 1);
+    net_run(net, 15000);
+    net_kill(net, 0);
+    net_boot(net, 0); /* its HLC is now ahead */
+    net_run(net, 500);
+    assert_int_equal(service_do(net, 0, SERVICE_REMOVE, "web-1", false), STATUS_OK);
+    net_run(net, 500);
+    net_kill(net, 0);
+    net_kill(net, 2);
+    net_boot(net, 1);
+    net_run(net, 500);
+    service_put(net, 1, "web-1", CHECK_HTTP);
+    net_boot(net, 0);
+    net_boot(net, 2);
+    net_run(net, 5000);
+    all_say(net, HEALTH_PASSING);
+    net_delete(net);
+}
+
 TEST(test_an_id_at_two_peers_needs_its_peer)
 {
     struct net *net = net_formed(3, 3);
