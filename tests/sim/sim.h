@@ -36,8 +36,9 @@
 #define SIM_PEERS_MAX 2112 /* profile scale; all others have at most SIM_PEERS_USUAL */
 #define SIM_PEERS_USUAL 64
 #define SIM_CLIENTS_MAX 16
-#define SIM_PARTS_MAX 13  /* sim_all.c */
-#define SIM_KEYS_MAX 4096 /* keys written once */
+#define SIM_PARTS_MAX 17     /* sim_all.c */
+#define SIM_KEYS_MAX 4096    /* keys written once */
+#define SIM_ORPHANS_MAX 2048 /* sim_hints.c */
 #define SIM_REGISTERS_MAX 64
 #define SIM_WRITE_US INSTANT_S(1) /* clients of registers wait so long */
 
@@ -307,6 +308,18 @@ struct sim_client {
     struct sim_event *event;
 };
 
+/* Features whose use `--reached` reports, so that swarm.sh notices if `all` stops testing one. */
+enum sim_feature {
+    FEATURE_TOGETHER,     /* rows written in `together` namespaces */
+    FEATURE_LARGE_BODIES, /* values of 32 KiB or more that were read back */
+    FEATURE_APPLICATIONS, /* writes acknowledged to an application's token */
+    FEATURE_LIFECYCLE,    /* versions that a rule has deleted */
+    FEATURE_OBJECT_LOCK,  /* reads and refused deletions of locked versions */
+    FEATURE_CERTIFICATES, /* times that a peer began to serve a new certificate */
+    FEATURE_AUDIT_LOG,    /* requests that the stored log counts */
+    FEATURE_COUNT
+};
+
 struct sim {
     uint64_t seed;
     struct sim_plan plan;
@@ -357,12 +370,14 @@ struct sim {
     uint64_t trace_hash; /* and below: what came of it */
     uint64_t steps, acked, reads, unknown, refused, crashes;
     uint64_t deleted, collected; /* acknowledged deletes; rows dropped by peers */
-    uint64_t reached[TRACE_COUNT];
+    uint64_t reached[TRACE_COUNT], exercised[FEATURE_COUNT];
     const char *without;         /* ids of invariants that are not looked at; NULL: none */
     char failure[512];           /* first broken invariant, with its id; empty: none */
     void *state;                 /* of a profile with hooks, which owns it */
     void *states[SIM_PARTS_MAX]; /* sim_all.c: of the parts, except for the current one */
     uint32_t part;               /* 0: no profile is running as a part */
+    bool has_locked_bucket; /* FILES_BUCKET has Object Lock, so it keeps its history for good */
+    uint64_t orphans[SIM_ORPHANS_MAX], orphan_count; /* hashes of hints whose row was deleted */
     struct sim_dots *dots;
     struct sim_drops *drops;       /* sim_together.c */
     bool refuses_tails;            /* every disk refuses to store the tail of a log */

@@ -15,7 +15,8 @@
 #define SUSPEND_HOURS_MAX 120u
 
 extern const struct sim_profile SIM_ROLLBACK, SIM_LOCKS, SIM_EVICT, SIM_SCRIPTS, SIM_QUERY,
-    SIM_FILES, SIM_SITES, SIM_VERSIONS, SIM_HISTORY, SIM_TRACKING, SIM_DIALOGS;
+    SIM_FILES, SIM_SITES, SIM_VERSIONS, SIM_HISTORY, SIM_TRACKING, SIM_DIALOGS, SIM_RETENTION,
+    SIM_APPS, SIM_AUDIT, SIM_CERTS;
 
 /* --- parts that exist only here */
 
@@ -47,13 +48,24 @@ static void all_start_operator(struct sim *sim)
     front_make_strong(front);
 }
 
+static void all_start_large(struct sim *sim)
+{
+    static const char *const strong[] = {ALL_LARGE_NS, NULL};
+    struct front *front = front_open(sim);
+
+    front->strong = strong;
+    front_add_clients(front, &ALL_LARGE, 2);
+    front_make_strong(front);
+}
+
 #define FRONT_PART(start_)                                                                         \
     {                                                                                              \
         .start = (start_), .run = front_run, .act = front_act, .reply = front_reply,               \
         .lost = front_lost, .close = front_close                                                   \
     }
 static const struct sim_profile ALL_TRANSACTIONS = FRONT_PART(all_start_transactions),
-                                ALL_OPERATIONS = FRONT_PART(all_start_operator);
+                                ALL_OPERATIONS = FRONT_PART(all_start_operator),
+                                ALL_LARGE_VALUES = FRONT_PART(all_start_large);
 
 /* --- the plan */
 
@@ -112,27 +124,40 @@ static void all_configure(const struct sim_node *peer, struct node_config *confi
 
 /* --- parts */
 
+/* Returns the part that uses the bucket. Only one can, and `retention` needs right clocks. */
+static const struct sim_profile *all_bucket_part(const struct sim *sim)
+{
+    static const struct sim_profile *const parts[] = {
+        &SIM_FILES,     &SIM_VERSIONS, &SIM_FILES,     &SIM_SITES, &SIM_RETENTION, &SIM_FILES,
+        &SIM_RETENTION, &SIM_VERSIONS, &SIM_RETENTION, &SIM_SITES, &SIM_RETENTION};
+    const struct sim_profile *part = parts[sim->seed % FRONT_COUNT(parts)];
+
+    return part == &SIM_RETENTION && sim->plan.skew ? &SIM_FILES : part;
+}
+
 /* Returns a part of this run, or NULL. The parts are checked in this order. */
 static const struct sim_profile *all_part(const struct sim *sim, uint32_t index)
 {
-    static const struct sim_profile *const files[] = {&SIM_FILES, &SIM_VERSIONS, &SIM_FILES,
-                                                      &SIM_SITES, &SIM_FILES};
     bool is_plain = all_hazard(sim->seed) == HAZARD_NONE;
-    bool has_dialogs = sim->plan.keeps_disks && !sim->plan.skew;
-    const struct sim_profile *const parts[SIM_PARTS_MAX] = {NULL,
-                                                            is_plain ? &SIM_ROLLBACK : NULL,
-                                                            is_plain ? &SIM_EVICT : NULL,
-                                                            &ALL_TRANSACTIONS,
-                                                            &SIM_LOCKS,
-                                                            &SIM_SCRIPTS,
-                                                            &SIM_TRACKING,
-                                                            &SIM_QUERY,
-                                                            files[sim->seed % FRONT_COUNT(files)],
-                                                            has_dialogs ? &SIM_DIALOGS : NULL,
-                                                            &ALL_OPERATIONS,
-                                                            &SIM_HISTORY,
-                                                            sim->plan.keeps_disks ? &ALL_RESTORES
-                                                                                  : NULL};
+    bool keeps_disks = sim->plan.keeps_disks, has_right_clocks = !sim->plan.skew;
+    const struct sim_profile *const parts[SIM_PARTS_MAX] = {
+        NULL,
+        is_plain ? &SIM_ROLLBACK : NULL,
+        is_plain ? &SIM_EVICT : NULL,
+        &ALL_TRANSACTIONS,
+        &SIM_LOCKS,
+        &SIM_SCRIPTS,
+        &SIM_TRACKING,
+        &SIM_QUERY,
+        all_bucket_part(sim),
+        keeps_disks && has_right_clocks ? &SIM_DIALOGS : NULL,
+        keeps_disks ? &SIM_APPS : NULL,
+        keeps_disks && has_right_clocks ? &SIM_AUDIT : NULL,
+        has_right_clocks ? &SIM_CERTS : NULL,
+        &ALL_LARGE_VALUES,
+        &ALL_OPERATIONS,
+        &SIM_HISTORY,
+        keeps_disks ? &ALL_RESTORES : NULL};
 
     return parts[index];
 }

@@ -217,10 +217,20 @@ static void operator_next(struct front_client *client)
         operator_send(client, "", COMMANDS, FRONT_COUNT(COMMANDS));
 }
 
+/* A bucket with Object Lock must keep its history. */
+static void operator_on_ended(struct front_client *client, uint32_t index,
+                              const struct front_reply *reply)
+{
+    front_keep(client, index, reply);
+    if (client->front->sim->has_locked_bucket && reply->status == 409 &&
+        strstr(reply->body, "Object Lock"))
+        client->front->kept.outcome = FRONT_DONE;
+}
+
 static void operator_end_history(struct front_client *client, uint32_t index)
 {
-    front_http(client, FRONT_ON(front_keep, 0), "{\"history\":\"off\"}", "PUT /v1/namespaces/%s",
-               NAMESPACES[index]);
+    front_http(client, FRONT_ON(operator_on_ended, 0), "{\"history\":\"off\"}",
+               "PUT /v1/namespaces/%s", NAMESPACES[index]);
 }
 
 /* The final checks require that no retained version and no tombstone is left. */

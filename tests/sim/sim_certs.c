@@ -14,7 +14,7 @@ enum { CERTS_TICK = FRONT_EVENTS, CERTS_SYNC, CERTS_ORDER };
 struct certs_run {
     struct flow *flow; /* NULL: none is running */
     ticket asked;      /* 0: no op is in flight */
-    instant due;       /* of the event that continues it */
+    instant due;       /* of the event that continues it; 0: none */
 };
 
 struct certs_peer {
@@ -35,6 +35,7 @@ struct certs_peer {
 struct certs_world {
     struct acme_authority authority;
     struct certs_peer peers[FRONT_PEERS_MAX];
+    bool is_finished; /* no more ops are sent, so that the final checks of `all` see stable rows */
 };
 
 static struct certs_world *certs_world(const struct sim *sim)
@@ -56,6 +57,7 @@ static void certs_on_serve(void *context, const char *name, struct slice chain, 
     if (chain.size == 0 || ACME_CRYPTO.inspect(chain, key, &facts) ||
         strcmp(facts.names[0], name) != 0 || facts.not_before_ms < own->served[index])
         sim_fail(sim, "C1: a peer serves \"%.*s\" for %s", (int)chain.size, chain.data, name);
+    sim->exercised[FEATURE_CERTIFICATES] += facts.not_before_ms > own->served[index];
     own->served[index] = facts.not_before_ms;
     own->is_serving[index] = true;
 }
@@ -198,28 +200,38 @@ static void certs_tick(struct sim *sim, struct sim_node *peer)
     }
 }
 
+static void certs_resume(struct sim *sim, struct sim_node *peer, struct certs_run *run)
+{
+    struct certs_peer *own = &certs_world(sim)->peers[peer->index];
+
+    if (!run->due || run->due > sim->now)
+        return; /* the peer has crashed since the event was scheduled */
+    run->due = 0;
+    if (peer->paused_until > sim->now)
+        certs_schedule(sim, peer->index, run, peer->paused_until - sim->now);
+    else if (run == &own->ordering)
+        certs_continue(sim, peer);
+    else if (run->flow)
+        certs_send(sim, peer, run);
+    else if (own->sync.is_done && own->action.kind == ACME_IDLE)
+        certs_perform(sim, peer->index, acme_start(certs_of(sim, peer)));
+}
+
 static void certs_act(struct sim *sim, const struct sim_event *event)
 {
     struct sim_node *peer = &sim->nodes[event->conn % FRONT_PEERS_MAX];
     struct certs_peer *own = &certs_world(sim)->peers[event->conn % FRONT_PEERS_MAX];
-    struct certs_run *run = event->direction == CERTS_SYNC ? &own->syncing : &own->ordering;
 
     if (event->direction < CERTS_TICK) {
         front_act(sim, event);
+    } else if (certs_world(sim)->is_finished) {
+        return;
     } else if (event->direction == CERTS_TICK) {
         front_schedule(sim->state, INSTANT_S(1), (enum front_event)CERTS_TICK, event->conn);
         if (peer->node && peer->paused_until <= sim->now)
             certs_tick(sim, peer);
-    } else if (run->due != sim->now) {
-        return; /* the peer has crashed since */
-    } else if (peer->paused_until > sim->now) {
-        certs_schedule(sim, peer->index, run, peer->paused_until - sim->now);
-    } else if (run == &own->ordering) {
-        certs_continue(sim, peer);
-    } else if (run->flow) {
-        certs_send(sim, peer, run);
-    } else if (own->sync.is_done && own->action.kind == ACME_IDLE) {
-        certs_perform(sim, peer->index, acme_start(certs_of(sim, peer)));
+    } else {
+        certs_resume(sim, peer, event->direction == CERTS_SYNC ? &own->syncing : &own->ordering);
     }
 }
 
@@ -363,6 +375,7 @@ static void certs_audit(struct front_client *client)
         if (reply && reply->status != statuses[step])
             sim_fail(sim, "C5: a request for the user's own certificate got %.150s", reply->body);
     }
+    certs_world(sim)->is_finished = true;
 }
 
 static const struct front_workload CERTS_HTTP = {"certs", FRONT_HTTP, sizeof(struct certs_world),

@@ -141,6 +141,7 @@ struct front *front_open(struct sim *sim)
     sim->state = front;
     sim->plan.strong += !sim->plan.strong; /* so sim_fault.c wipes only one disk at a time */
     front->sim = sim;
+    front->ns = FRONT_NS;
     rng = &front->rng;
     prng_init(rng, sim->seed ^ 0xf407e4eull);
     front->is_clustered = prng_chance(rng, 1, 2);

@@ -105,6 +105,7 @@ struct front {
     struct prng rng;
     struct front_client clients[FRONT_CLIENTS_MAX];
     uint32_t client_count, sessions;
+    const char *ns;                /* of Redis and Consul clients; by default FRONT_NS */
     const char *const *strong;     /* namespaces, ending with NULL; by default FRONT_NS */
     struct front_net *net;         /* owned */
     struct front_history *history; /* owned */

@@ -54,6 +54,7 @@ static void apps_on_incr(struct front_client *client, uint32_t app, const struct
     if (!json_is_integer(reply->value))
         return;
     client->successes++;
+    client->front->sim->exercised[FEATURE_APPLICATIONS]++;
     if (count <= state->floors[client->index] || count > state->sent[app])
         sim_fail(client->front->sim, "U13: INCR of %s returned %lld, expected %lld to %lld",
                  NAMES[app], (long long)count, (long long)state->floors[client->index] + 1,
@@ -141,8 +142,21 @@ static void apps_ask_app(struct front_client *client, uint32_t app)
     front_http(client, FRONT_ON(front_keep, app), "", "POST /v1/apps/%s", NAMES[app]);
 }
 
+static void apps_ask_end_history(struct front_client *client, uint32_t app)
+{
+    front_http(client, FRONT_ON(front_keep, app), "{\"history\":\"off\"}",
+               "PATCH /v1/namespaces/%s_db0", NAMES[app]);
+}
+
+/* Applications keep history, and the final checks of `all` require that none is left. */
+static void apps_end_history(struct front_client *client)
+{
+    for (uint32_t app = 0; app < APPS; app++)
+        (void)front_await(client, apps_ask_end_history, app);
+}
+
 static const struct front_workload WORKLOADS[] = {
-    {"apps-drain", FRONT_HTTP, sizeof(struct apps_state), apps_next_drain, NULL},
+    {"apps-drain", FRONT_HTTP, sizeof(struct apps_state), apps_next_drain, apps_end_history},
     {"apps-http", FRONT_HTTP, 1, apps_next_http, NULL},
     {"apps-redis", FRONT_RESP, 1, apps_next_redis, NULL}};
 
@@ -155,7 +169,8 @@ static void apps_draw(uint64_t seed, struct sim_plan *plan)
 
 static void apps_start(struct sim *sim)
 {
-    static const uint32_t counts[] = {1, APPS, 3 * APPS};
+    /* The last APPS Redis clients subscribe. Within `all`, another part has the subscribers. */
+    const uint32_t counts[] = {1, APPS, sim->part ? 2 * APPS : 3 * APPS};
     struct front *front = front_open(sim);
     const struct front_reply *reply;
 

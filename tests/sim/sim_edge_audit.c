@@ -9,7 +9,8 @@
 #include "flow.h"
 #include "sim_edge.h"
 
-#define TARGETS 4u /* so few that entries keep their target, and are often rewritten */
+#define TARGETS 4u           /* so few that entries keep their target, and are often rewritten */
+#define AUDITED_NS "audited" /* of its own, because the clients empty it */
 #define TICK_US 100000u
 
 enum { AUDIT_TICK = FRONT_EVENTS };
@@ -58,7 +59,7 @@ static void audit_next(struct front_client *client)
     bool is_by_name = prng_below(&client->front->rng, 2) == 0;
     char route[FRONT_TEXT_SIZE] = "";
 
-    front_add(route, "{\"host\":\"h%u.example\",\"service\":\"a\"}", target);
+    front_add(route, "{\"host\":\"audited%u.example\",\"service\":\"a\"}", target);
     if (state->sessions[client->index] != client->session)
         state->boots[client->index] = client->front->sim->nodes[client->peer].boot;
     state->sessions[client->index] = client->session;
@@ -70,9 +71,9 @@ static void audit_next(struct front_client *client)
     else if (protocol == FRONT_CONSUL)
         front_http(client, on, "", "DELETE /v1/kv/%u?recurse", target);
     else if (is_by_name)
-        front_http(client, on, "", "DELETE /v1/files/" FRONT_NS "/%u/file", target);
+        front_http(client, on, "", "DELETE /v1/files/" AUDITED_NS "/%u/file", target);
     else
-        front_http(client, on, route, "PUT /v1/routes/%u", target);
+        front_http(client, on, route, "PUT /v1/routes/audited%u", target);
 }
 
 /* --- the writer of each peer */
@@ -164,6 +165,7 @@ static void audit_check(struct front_client *client)
     for (uint32_t i = 0; i < TARGETS; i++) {
         for (uint32_t peer = 0; peer < sim->node_count; peer++)
             state->owed[i] += state->peers[peer].waiting[i];
+        sim->exercised[FEATURE_AUDIT_LOG] += (uint64_t)logged[i];
         if (logged[i] < state->owed[i] || logged[i] > state->sent[i])
             sim_fail(sim, "U9: the log counts %lld requests for target %u, expected %u to %u",
                      (long long)logged[i], i, state->owed[i], state->sent[i]);
@@ -185,8 +187,11 @@ static void audit_draw(uint64_t seed, struct sim_plan *plan)
 
 static void audit_start(struct sim *sim)
 {
+    static const char *const strong[] = {AUDITED_NS, NULL};
     struct front *front = front_open(sim);
 
+    front->ns = AUDITED_NS;
+    front->strong = strong;
     front->think_us = 4 * front->think_us + 200000;
     for (uint32_t i = 0; i < FRONT_COUNT(AUDIT_WORKLOADS); i++)
         front_add_clients(front, &AUDIT_WORKLOADS[i], i == 0 ? 2 : 1);

@@ -151,8 +151,8 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
                                      .settings = &cluster,
                                      .setting_count = front->is_cluster_mode,
                                      .context = peer,
-                                     .resp_ns = FRONT_NS,
-                                     .consul_ns = FRONT_NS,
+                                     .resp_ns = front->ns,
+                                     .consul_ns = front->ns,
                                      .files = front->files_config,
                                      .certs =
                                          front->certs_of ? front->certs_of(front->sim, peer) : NULL,

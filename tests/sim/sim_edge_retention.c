@@ -90,8 +90,10 @@ static void retention_check(struct front_client *client, uint32_t number, bool i
     struct retention_state *state = client->state;
     struct version *version = &state->versions[number];
 
-    if (is_gone && version->gone_ms == NEVER)
+    if (is_gone && version->gone_ms == NEVER) {
         version->gone_ms = retention_now(client);
+        client->front->sim->exercised[FEATURE_LIFECYCLE] += !version->is_deleted;
+    }
     if (version->gone_ms == NEVER)
         return;
     if (version->gone_ms + ERROR_MS < version->locked_ms)
@@ -150,12 +152,18 @@ static void retention_on_write(struct front_client *client, uint32_t tag,
 static void retention_on_delete(struct front_client *client, uint32_t tag,
                                 const struct front_reply *reply)
 {
+    client->front->sim->exercised[FEATURE_OBJECT_LOCK] +=
+        reply->status == 403 && strstr(reply->body, "Object Lock");
     retention_check(client, tag, reply->status == 204);
 }
 
 static void retention_on_read(struct front_client *client, uint32_t tag,
                               const struct front_reply *reply)
 {
+    const struct version *version = &((struct retention_state *)client->state)->versions[tag];
+
+    client->front->sim->exercised[FEATURE_OBJECT_LOCK] +=
+        reply->status == 200 && version->locked_ms > retention_now(client);
     retention_check(client, tag, reply->status == 404);
     if (reply->status == 200 && strtoul(reply->body, NULL, 10) != tag)
         sim_fail(client->front->sim, "V8: version %u has the content %.12s", tag, reply->body);
@@ -305,6 +313,7 @@ static void retention_audit(struct front_client *client)
         if (state->versions[i].id[0] && !state->versions[i].is_marker &&
             state->versions[i].gone_ms == NEVER)
             (void)front_await(client, retention_read, i);
+    files_stop_rules(sim); /* other parts of `all` run for minutes longer */
 }
 
 const struct front_workload FRONT_RETENTION = {

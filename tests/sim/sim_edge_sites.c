@@ -199,10 +199,11 @@ static void visit_on_reply(struct front_client *client, uint32_t tag,
 /* Returns the deployment that the route names at the visitor's peer, or 0. */
 static uint32_t visit_deployment(const struct catalog *catalog)
 {
+    const struct catalog_instance *route = catalog_find(catalog, ROUTE_HOME, slice_text("site"));
     uint64_t number = 0;
 
-    if (catalog_routes(catalog) > 0)
-        (void)field_hex(route_read(&catalog_route(catalog, 0)->service).deployment, &number);
+    if (route)
+        (void)field_hex(route_read(&route->service).deployment, &number);
     return (uint32_t)number;
 }
 

@@ -144,6 +144,11 @@ void files_wait_for_collectors(struct sim *sim)
     files_world(sim)->is_impatient = false; /* other parts of `all` still upload files */
 }
 
+void files_stop_rules(struct sim *sim)
+{
+    files_world(sim)->has_rules = false;
+}
+
 /* --- hooks */
 
 static void files_draw(uint64_t seed, struct sim_plan *plan)
@@ -311,7 +316,7 @@ static void retention_start(struct sim *sim)
 {
     struct front *front = files_open(sim);
 
-    front->files->has_rules = front->expects_rejections = true;
+    sim->has_locked_bucket = front->files->has_rules = front->expects_rejections = true;
     front->think_us += 60000;
     front_add_clients(front, &FRONT_RETENTION, 5);
     front_add_clients(front, &FRONT_ATTACKS, 1);

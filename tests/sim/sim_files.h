@@ -27,6 +27,8 @@ void files_sign(const struct front_client *client, char *head, const char *metho
 bool files_has_grace(const struct sim *sim);
 /* Runs until no peer stores a record or a part. */
 void files_wait_for_collectors(struct sim *sim);
+/* Ends the passes that apply lifecycle rules. */
+void files_stop_rules(struct sim *sim);
 /* Frees what the visitors of the profile `sites` own. */
 void sites_close_proxies(struct front *front);
 

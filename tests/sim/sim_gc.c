@@ -10,6 +10,7 @@
  * other profiles stay what they were. */
 #include <stdlib.h>
 
+#include "sim_files.h"
 #include "sim_replace.h"
 
 #define VOTE_US INSTANT_MS(250)
@@ -246,14 +247,46 @@ void sim_gc_write(struct sim *sim, struct sim_node *peer, const struct effect *e
 
 /* --- the end */
 
-static uint64_t gc_left(struct sim *sim)
+bool sim_gc_is_locked(const struct sim *sim, struct slice row_key)
 {
-    uint64_t left = 0, absent;
+    struct slice ns, name;
+    uint64_t prefix;
 
-    for (uint32_t i = 0; i < sim->node_count; i++)
-        if (sim->nodes[i].node)
-            left += node_tombstones(sim->nodes[i].node, &absent);
-    return left;
+    return sim->has_locked_bucket && store_key_split(row_key, &prefix, &ns, &name) == STATUS_OK &&
+           slice_equal(ns, slice_text(FILES_BUCKET));
+}
+
+struct gc_locked {
+    const struct sim *sim;
+    uint64_t tombstones;
+};
+
+static bool gc_count_locked(void *context, const struct store_row *row)
+{
+    struct gc_locked *locked = context;
+    struct slice body;
+
+    locked->tombstones += sim_gc_is_locked(locked->sim, row->key) &&
+                          store_record_open(STORE_OBJ, row->key, row->value, &body) == STATUS_OK &&
+                          crdt_object_decode(body, &gc_held) == STATUS_OK &&
+                          crdt_object_is_dead(&gc_held, 0);
+    return true;
+}
+
+uint64_t sim_gc_tombstones(const struct sim *sim)
+{
+    struct gc_locked locked = {.sim = sim};
+    uint64_t all = 0, absent;
+
+    array_each (const struct sim_node, peer, sim->nodes, sim->node_count) {
+        if (!peer->node)
+            continue;
+        all += node_tombstones(peer->node, &absent);
+        if (sim->has_locked_bucket)
+            sim_disk_each(peer, STORE_OBJ, gc_count_locked, &locked);
+    }
+    /* If the peers count fewer than the disks hold, that difference must disappear too. */
+    return all > locked.tombstones ? all - locked.tombstones : locked.tombstones - all;
 }
 
 /* D4: of a key whose last acknowledged write is a delete, nothing acknowledged before is left. */
@@ -329,10 +362,11 @@ void sim_gc_final(struct sim *sim, void (*samples)(struct sim *sim, instant unti
 
     if (!sim->plan.gc_ms)
         return;
-    while (!sim->failure[0] && gc_left(sim) > 0 && sim->now < end)
+    while (!sim->failure[0] && sim_gc_tombstones(sim) > 0 && sim->now < end)
         samples(sim, sim->now + INSTANT_S(1));
-    if (!sim->failure[0] && gc_left(sim) > 0)
-        sim_fail(sim, "D5: %llu tombstones are never collected", (unsigned long long)gc_left(sim));
+    if (!sim->failure[0] && sim_gc_tombstones(sim) > 0)
+        sim_fail(sim, "D5: %llu tombstones are never collected",
+                 (unsigned long long)sim_gc_tombstones(sim));
     for (uint32_t i = 0; i < sim->plan.registers && !sim->failure[0]; i++)
         gc_check_register(sim, i);
     for (uint32_t i = 0; i < sim->node_count; i++)

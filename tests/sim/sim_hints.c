@@ -75,6 +75,39 @@ static uint64_t hints_made_ms(const struct sim_node *peer, struct slice key)
     return made;
 }
 
+static uint64_t hints_hash(const struct sim_node *peer, struct slice key)
+{
+    return hash_xxh64(peer->index, key.data, key.size);
+}
+
+/* A hint may end while its peer does not store the row. Its own row is deleted a tick later, when
+ * the peer may have received the row again. So this remembers the hints of a row that is deleted.
+ */
+static void hints_note_orphans(struct sim *sim, const struct sim_node *peer, struct slice row_key)
+{
+    uint8_t buffer[8 + STORE_KEY_SIZE_MAX];
+    struct slice key = slice_of(buffer, 8 + row_key.size);
+
+    if (!peer->node || node_hints(peer->node) == 0)
+        return;
+    memcpy(buffer + 8, row_key.data, row_key.size);
+    array_each (const struct sim_node, owner, sim->nodes, sim->node_count) {
+        uint64_t made;
+
+        bytes_store_u64(buffer, id_prefix(&owner->identity.id));
+        if ((made = hints_made_ms(peer, key)))
+            sim->orphans[sim->orphan_count++ % SIM_ORPHANS_MAX] = hints_hash(peer, key) + made;
+    }
+}
+
+static bool hints_is_orphan(const struct sim *sim, uint64_t hash)
+{
+    array_each (const uint64_t, orphan, sim->orphans, SIM_ORPHANS_MAX)
+        if (*orphan == hash)
+            return true;
+    return false;
+}
+
 static void hints_check_gone(struct sim *sim, struct sim_node *peer, struct slice key)
 {
     static struct crdt_object ours, theirs;
@@ -92,9 +125,12 @@ static void hints_check_gone(struct sim *sim, struct sim_node *peer, struct slic
         return;
     if (crdt_stamp_ms(crdt_object_stamp_max(&ours)) + HINTS_MADE_MS > wall)
         return; /* the row may have gone and be written anew: that is on its way */
-    if (!sim_disk_get(owner, row_key, &theirs))
-        sim_fail(sim, "D12: peer-%u forgot that peer-%u lacks a row, and it still does",
-                 peer->index, owner->index);
+    if (!sim_disk_get(owner, row_key, &theirs) &&
+        !hints_is_orphan(sim, hints_hash(peer, key) + made))
+        sim_fail(sim,
+                 "D12: peer-%u forgot that peer-%u lacks %.*s/%.*s (hash %llx), and it still does",
+                 peer->index, owner->index, (int)ns.size, ns.data, (int)name.size, name.data,
+                 (unsigned long long)prefix);
 }
 
 void sim_hints_write(struct sim *sim, struct sim_node *peer, const struct effect *effect)
@@ -104,6 +140,8 @@ void sim_hints_write(struct sim *sim, struct sim_node *peer, const struct effect
     for (uint32_t i = 0; i < effect->write.count; i++)
         if (rows[i].family == STORE_HINT && rows[i].is_delete)
             hints_check_gone(sim, peer, rows[i].key);
+        else if (rows[i].family == STORE_OBJ && rows[i].is_delete)
+            hints_note_orphans(sim, peer, rows[i].key);
 }
 
 /* After a start twice as many: what was made before the rows of the last life were read. */

@@ -3,7 +3,7 @@
  *   simtest --seeds 1-300            the swarm; prints `N passed, N failed`
  *   simtest --seed 17 [--verbose]    one seed, its trace hash, and what happened
  *   simtest --canary                 a check that always fails: the runner must say so
- *   simtest --seeds A-B --reached    how often each trace point was passed, at the end
+ *   simtest --seeds A-B --reached    how often each trace point and feature was reached
  */
 #include <sodium.h>
 #include <malloc.h>
@@ -17,6 +17,7 @@ struct main_args {
     const char *profile, *without;
     bool is_verbose, is_canary, is_twice, is_reached;
     uint64_t reached[TRACE_COUNT]; /* how often each trace point was passed, all seeds together */
+    uint64_t exercised[FEATURE_COUNT];
 };
 
 static bool main_parse(int argc, char **argv, struct main_args *args)
@@ -76,6 +77,14 @@ static void main_report(const struct sim *sim, uint64_t seed, const struct main_
 
 static void main_reached(const struct main_args *args)
 {
+    static const char *const features[FEATURE_COUNT] = {
+        [FEATURE_TOGETHER] = "together",         [FEATURE_LARGE_BODIES] = "large-bodies",
+        [FEATURE_APPLICATIONS] = "applications", [FEATURE_LIFECYCLE] = "lifecycle",
+        [FEATURE_OBJECT_LOCK] = "object-lock",   [FEATURE_CERTIFICATES] = "certificates",
+        [FEATURE_AUDIT_LOG] = "audit-log"};
+
+    for (unsigned i = 0; args->is_reached && i < FEATURE_COUNT; i++)
+        printf("exercised %s %llu\n", features[i], (unsigned long long)args->exercised[i]);
     for (unsigned i = 0; args->is_reached && i < TRACE_COUNT; i++)
         printf("reached %s %llu\n", trace_name((enum trace_code)i),
                (unsigned long long)args->reached[i]);
@@ -111,6 +120,8 @@ int main(int argc, char **argv)
         main_report(sim, seed, &args);
         for (unsigned i = 0; i < TRACE_COUNT; i++)
             args.reached[i] += sim->reached[i];
+        for (unsigned i = 0; i < FEATURE_COUNT; i++)
+            args.exercised[i] += sim->exercised[i];
         sim_close(sim);
         if (is_good && args.is_twice) {
             is_good = sim_swarm_seed(sim, seed, args.profile, false) && sim->trace_hash == trace;

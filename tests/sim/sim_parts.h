@@ -165,6 +165,10 @@ bool sim_gc_fault(struct sim *sim);
 void sim_gc_write(struct sim *sim, struct sim_node *peer, const struct effect *effect);
 /* D4, D5 at the end: waits until no tombstone is left, no deleted value is. */
 void sim_gc_final(struct sim *sim, void (*samples)(struct sim *sim, instant until));
+/* Returns whether a row belongs to a bucket with Object Lock, whose history is never collected. */
+bool sim_gc_is_locked(const struct sim *sim, struct slice row_key);
+/* Counts the tombstones of all running peers, except for those of such a bucket. */
+uint64_t sim_gc_tombstones(const struct sim *sim);
 
 /* --- sim_stop.c: the profile stop, and D3 against the disk in every profile */
 void sim_stop_draw(uint64_t seed, struct sim_plan *plan);

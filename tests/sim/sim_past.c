@@ -276,7 +276,7 @@ static bool past_visit(void *context, const struct store_row *row)
     struct past_disks *disks = context;
     const uint8_t *at = memmem(row->value.data, row->value.size, " is secret", 10), *end = at;
 
-    if (store_key_is_version(row->key)) {
+    if (store_key_is_version(row->key) && !sim_gc_is_locked(disks->world->sim, row->key)) {
         disks->retained++;
         disks->bytes += row->key.size + row->value.size;
     }
@@ -291,17 +291,11 @@ static bool past_visit(void *context, const struct store_row *row)
 
 static struct past_disks past_inspect(const struct past_world *world)
 {
-    struct past_disks disks = {.world = world};
-    uint64_t absent;
+    struct past_disks disks = {.world = world, .tombstones = sim_gc_tombstones(world->sim)};
 
-    for (uint32_t i = 0; i < world->sim->node_count; i++) {
-        const struct sim_node *peer = &world->sim->nodes[i];
-
-        if (!peer->node)
-            continue;
-        sim_disk_each(peer, STORE_OBJ, past_visit, &disks);
-        disks.tombstones += node_tombstones(peer->node, &absent);
-    }
+    array_each (const struct sim_node, peer, world->sim->nodes, world->sim->node_count)
+        if (peer->node)
+            sim_disk_each(peer, STORE_OBJ, past_visit, &disks);
     return disks;
 }
 

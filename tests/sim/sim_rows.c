@@ -204,7 +204,9 @@ static bool rows_count(void *context, const struct store_row *row)
     uint32_t *count = context;
     struct slice body;
 
-    *count += store_record_open(STORE_OBJ, row->key, row->value, &body) == STATUS_OK &&
+    /* A scan shows the present, without the history that a locked bucket still retains. */
+    *count += !store_key_is_version(row->key) &&
+              store_record_open(STORE_OBJ, row->key, row->value, &body) == STATUS_OK &&
               crdt_object_decode(body, &object) == STATUS_OK;
     return true;
 }

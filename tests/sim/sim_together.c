@@ -95,6 +95,7 @@ static void together_check_row(struct sim *sim, struct sim_node *peer, const str
                  peer->index, (unsigned long long)version, (int)key.size, key.data);
     if (object.value_count == 0 || crdt_object_is_dead(&object, 0))
         return;
+    sim->exercised[FEATURE_TOGETHER]++;
     sim_strong_stored(sim, ns, key, &object);
     if (sim->plan.hooks.stored)
         sim->plan.hooks.stored(sim, ns, key, &object);

@@ -72,6 +72,17 @@ sometimes() { # seeds
     done <"$here/sometimes.txt"
 }
 
+# Fails for each feature that the runs of the profile all have not exercised.
+exercised() {
+    local word name count seen=0
+    while read -r word name count; do
+        [ "$word" = exercised ] || continue
+        verdict "profile all never exercises $name" $((count == 0))
+        seen=1
+    done <"$log/release-all.log"
+    verdict "profile all reports no features" $((!seen))
+}
+
 # Waits until one of the two processes we may have is free.
 turn() {
     [ "$(jobs -rp | wc -l)" -lt 2 ] || wait -n
@@ -92,7 +103,8 @@ check() {
     local seed profile file options scale=${SIM_SCALE:-10}
     rm -f "$log"/*.log
     start release-any "$release" --seeds "$3"
-    start release-all "$release" --profile all --seeds "2-$((2 + (scale > 1)))"
+    # Seed 32 is the first that has all features with only four peers.
+    start release-all "$release" --profile all --seeds "32-$((32 + (scale > 1)))"
     start release-trips "$release" --profile trips --seeds 1-2
     start release-upkeep-more "$release" --profile upkeep --seeds "$((scale + 1))-$((13 * scale / 2))"
     start release-frontend-more "$release" --profile frontend --seeds "$((scale + 1))-$((8 * scale + 8))"
@@ -116,6 +128,7 @@ check() {
     for file in "$log"/*.log; do
         count "$file" "$file"
     done
+    exercised
     [ -n "${BRIEF:-}" ] || sometimes "$3"
     finish
 }
