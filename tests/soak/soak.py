@@ -33,7 +33,7 @@ PAUSE_S = float(os.environ.get("SOAK_PAUSE", "1"))
 BLACKOUT_SHARE = 0.2  # of the run, at its start, in which all peers may lose power at once
 STEADY_MINUTES = 30  # a shorter run only reports its use of resources
 GROWTH_MAX = 1.25
-SAMPLE_S, REST_S = 10, 180
+SAMPLE_S, REST_S = 10, 600
 SLOW_S = 30  # a client notes such a step
 DAMAGE = re.compile("damaged|corrupt|(in|entering) recovery")
 
