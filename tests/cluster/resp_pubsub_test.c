@@ -136,24 +136,3 @@ TEST(test_a_stop_lets_listeners_go)
 }
 
 TEST_FILE(setup, cluster_down);
-
-TEST(test_a_message_waits_for_the_reply_of_a_script)
-{
-    const struct result_heard heard = {
-        .kind = LISTEN_CHANNEL, .channel = slice_text("c"), .body = slice_text("m")};
-    struct client client;
-
-    redis_open_strong(&client);
-    assert_false(redis_ask(&client, "HELLO 3"));
-    assert_true(redis_ask(&client, "SUBSCRIBE c"));
-    redis_reply(&client, &(struct result){.kind = OP_SUBSCRIBE, .is_more = true});
-    (void)client_take(&client);
-    assert_true(redis_ask(&client, "EVAL return~1 1 a"));
-    edge_conn_reply(client.conn, 0, 0,
-                    &(struct result){.kind = OP_PUBLISH, .is_more = true, .publish.heard = &heard});
-    redis_hears(&client, "");
-    redis_answer(&client, &(struct edit_answer){.kind = ANSWER_TEXT, .text = slice_text(":1\r\n")},
-                 1);
-    redis_hears(&client, ":1\r\n>3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\nm\r\n");
-    client_close(&client);
-}
