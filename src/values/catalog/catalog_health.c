@@ -176,8 +176,13 @@ static struct catalog_word *word_find(const struct catalog_entry *entry, uint64_
     return NULL;
 }
 
-/* The place for one more: of those that stood in the one that spoke first gives way. All peers keep
- * the same, in whatever order they hear them. NULL: that would be this one. */
+static bool word_is_before(const struct catalog_word *word, uint64_t checker, uint64_t stamp)
+{
+    return word->stamp != stamp ? word->stamp < stamp : word->checker < checker;
+}
+
+/* Returns the slot for a new checker's report, which may replace the oldest one, or NULL if it is
+ * the oldest itself. All peers keep the same reports, in whatever order they receive them. */
 static struct catalog_word *word_place(struct catalog_entry *entry, uint64_t checker,
                                        uint64_t stamp)
 {
@@ -185,12 +190,12 @@ static struct catalog_word *word_place(struct catalog_entry *entry, uint64_t che
 
     for (unsigned i = 0; i < entry->said_count; i++)
         if (entry->said[i].checker != entry->shown.home &&
-            (!oldest || entry->said[i].stamp < oldest->stamp))
+            (!oldest || word_is_before(&entry->said[i], oldest->checker, oldest->stamp)))
             oldest = &entry->said[i];
     if (entry->said_count - (word_find(entry, entry->shown.home) != NULL) < CATALOG_CHECKERS ||
         checker == entry->shown.home)
         return &entry->said[entry->said_count++];
-    return oldest && oldest->stamp < stamp ? oldest : NULL;
+    return oldest && word_is_before(oldest, checker, stamp) ? oldest : NULL;
 }
 
 struct check_state {

@@ -106,6 +106,22 @@ TEST(test_what_was_said_before_home_returned_is_over)
     catalog_delete(catalog);
 }
 
+TEST(test_reports_with_one_timestamp_merge_in_any_order)
+{
+    struct catalog *rising = meet(6), *falling = meet(6);
+
+    for (uint64_t id8 = 2; id8 <= 6; id8++) {
+        struct told first = told_health(HOME, "web-1", id8, 5, HEALTH_PASSING);
+        struct told last = told_health(HOME, "web-1", 8 - id8, 5, HEALTH_PASSING);
+
+        assert_int_equal(told_to(rising, &first), STATUS_OK);
+        assert_int_equal(told_to(falling, &last), id8 < 5 ? STATUS_OK : STATUS_STALE);
+    }
+    assert_int_equal(catalog_digest(rising), catalog_digest(falling));
+    catalog_delete(rising);
+    catalog_delete(falling);
+}
+
 TEST(test_maintenance_is_critical)
 {
     struct catalog *catalog = meet(3);
