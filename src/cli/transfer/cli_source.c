@@ -412,7 +412,7 @@ static int source_decode(struct cli_source *source)
                                           "unknown encoding \"%s\"", source->encoding)
                                : source_undecoded(source, buffer_slice(&source->decoded),
                                                   text.data[bad], "not valid");
-    source->text = buffer_slice(&source->decoded);
+    source->text = source->decoded.size > 0 ? buffer_slice(&source->decoded) : slice_text("");
     (void)cli_encoding_mark(&source->text); /* of UTF-16, read as such */
     return source_doubt(source);
 }
