@@ -1,14 +1,24 @@
 /* redis_fuzz.c: the payloads of RESTORE, and the arguments of commands in a strong namespace. The
  * input is lines of inline commands, and after a zero byte a payload that is restored to the key
  * `k` first. All keys share one value. Whatever the commands leave must survive DUMP and RESTORE,
- * and each member that it lists must be found. */
+ * and each member that it lists must be found. Function libraries must survive their dump too.
+ *
+ * The line "#wait" lets a second pass. After a first line "#together" the namespace has that
+ * placement, and the commands are one pipeline. The payload is also tried as the contents of a
+ * function dump, and as a program from another peer. */
 #include "edge.h"
 #include "fuzz_words.h"
+#include "hash.h"
 #include "redis.h"
+#include "redis_program.h"
+#include "txn.h"
 
 #define WALL_MS 1800000000000u
 
-static struct crdt_object object;
+static struct crdt_object object, marked, functions;
+static struct value_call shared; /* what all calls of the value type have in common */
+static bool is_together;
+static struct edge *edge;
 static struct edge_conn *conn;
 static struct block {
     struct block *next;
@@ -40,24 +50,83 @@ static bool owner_is_strong(void *context, struct slice ns)
     return true;
 }
 
-/* Runs the commands on one key as its owner would. Any other request times out. */
-static void owner_answer(const struct op *op, uint32_t slot)
+static bool owner_is_together(void *context, struct slice ns)
+{
+    (void)context, (void)ns;
+    return is_together;
+}
+
+static enum status owner_apply(void *target, struct slice key, struct slice steps,
+                               struct buffer *answers)
 {
     static uint64_t stamp;
+    struct value_call call = shared;
+
+    (void)key;
+    call.steps = owner_copy(steps);
+    ensure(redis_steps_are_valid(call.steps));
+    return redis_value_type.apply(target, &(struct dot){CRDT_SHOWN_ACTOR, ++stamp}, &call, answers);
+}
+
+static void owner_expect(void *target, struct slice key)
+{
+    (void)target;
+    ensure(key.size <= ROW_NAME_SIZE_MAX);
+}
+
+static void owner_mark(void *target)
+{
+    marked = *(struct crdt_object *)target;
+}
+
+static void owner_undo(void *target)
+{
+    *(struct crdt_object *)target = marked;
+}
+
+/* Runs a program as the sequencer would. */
+static enum status owner_run(struct slice program, struct buffer *reply)
+{
+    const struct value_keys keys = {owner_apply, owner_expect, owner_mark, owner_undo, &object};
+    struct value_call call = shared;
+    struct program_record record;
+    enum status status;
+    struct reader in;
+
+    call.steps = owner_copy(program);
+    status = redis_value_type.run(&call, &keys, reply);
+    for (in = reader_over(buffer_slice(reply)); status == STATUS_OK && program_take(&in, &record);)
+        ensure(record.kind != PROGRAM_REPLY || fuzz_count_replies(record.text) == 1);
+    ensure(!in.is_bad);
+    return status;
+}
+
+/* Answers as the owner of all keys would. Any other request times out. */
+static void owner_answer(const struct op *op, uint32_t slot)
+{
+    bool is_functions = slice_equal(op->ns, slice_text(FUNCTIONS_NAMESPACE));
     struct result_value value = {.type = TYPE_VALUE};
     struct result result = {.kind = op->kind, .status = STATUS_DEADLINE};
     struct buffer answers;
 
     buffer_init(&answers, 1u << 20);
-    if (op_is_update(op, UPDATE_EDIT) && !op->kv.is_multi_row && !op->wait_ms) {
-        const struct redis_edit edit = {
-            .steps = owner_copy(op->kv.body), .wall_ms = WALL_MS, .alloc = owner_allocate};
-
-        ensure(redis_steps_are_valid(edit.steps));
+    if (op_is_update(op, UPDATE_PROGRAM)) {
+        result.status = owner_run(op->kv.body, &answers);
+        ensure(result.status != STATUS_BAD);
+    } else if (op_is_update(op, UPDATE_EDIT) && !op->kv.is_multi_row && !op->wait_ms) {
+        if (is_functions) /* the write expects the revision that it has read, which is 0 */
+            crdt_object_clear(&functions);
         result.status =
-            redis_edit(&object, &(struct dot){CRDT_SHOWN_ACTOR, ++stamp}, &edit, &answers);
+            owner_apply(is_functions ? &functions : &object, op->key, op->kv.body, &answers);
         result.status = result.status == STATUS_NOT_MODIFIED ? STATUS_OK : result.status;
-        value.body = slice_of(answers.data, answers.size);
+    } else if (op->kind == OP_GET && is_functions) {
+        result.status = crdt_object_live_count(&functions) > 0 ? STATUS_OK : STATUS_MISSING;
+    } else if (op->kind == OP_PUBLISH) {
+        result.status = STATUS_OK;
+    }
+    if (result.status != STATUS_DEADLINE && result.status != STATUS_MISSING &&
+        op->kind != OP_PUBLISH) {
+        value.body = op->kind == OP_GET ? functions.values[0].body : buffer_slice(&answers);
         result.types = 1u << TYPE_VALUE;
         result.values = &value;
         result.value_count = 1;
@@ -138,28 +207,78 @@ static void check_value(void)
     (void)client_send(slice_text("XINFO STREAM k FULL\n"));
 }
 
+static struct slice client_restore_functions(struct slice dump)
+{
+    crdt_object_clear(&functions);
+    return client_call("*3\r\n$8\r\nFUNCTION\r\n$7\r\nRESTORE\r\n", dump);
+}
+
+static void check_functions(void)
+{
+    struct slice list, dump;
+
+    if (crdt_object_live_count(&functions) == 0)
+        return;
+    list = client_send(slice_text("FUNCTION LIST WITHCODE\n"));
+    dump = client_send(slice_text("FUNCTION DUMP\n"));
+    ensure(slice_equal(client_restore_functions(reply_string(&dump)), slice_text("+OK\r\n")));
+    ensure(slice_equal(client_send(slice_text("FUNCTION LIST WITHCODE\n")), list));
+}
+
+static void send_payload(struct slice payload)
+{
+    struct writer dump = writer_over(owner_allocate(NULL, payload.size + 11), payload.size + 11);
+    buffer_auto reply = {.max = 1u << 20};
+
+    write_slice(&dump, slice_text("GF1"));
+    write_slice(&dump, payload);
+    write_u64(&dump, hash_xxh64(0, dump.data, dump.size));
+    (void)client_restore_functions(writer_done(&dump));
+    (void)client_restore(payload);
+    (void)owner_run(payload, &reply);
+}
+
+static void send_commands(struct slice commands)
+{
+    if (is_together)
+        (void)client_send(fuzz_after(commands, strlen("#together\n")));
+    while (!is_together && commands.size > 0) {
+        struct slice line = fuzz_cut(&commands, '\n');
+
+        if (slice_equal(line, slice_text("#wait")))
+            edge_set_wall(edge, shared.wall_ms += 1000);
+        (void)client_send(line);
+        (void)client_send(slice_text("\n"));
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct slice payload = slice_of(data, size), commands = fuzz_cut(&payload, 0);
     struct metrics metrics = {0};
-    struct edge *edge = edge_new(&(struct edge_config){.version = "1",
-                                                       .value_max = 1u << 14,
-                                                       .args_max = 4096,
-                                                       .ordered = owner_is_strong,
-                                                       .metrics = {&metrics}});
+    void *cache = NULL;
 
+    shared = (struct value_call){
+        .wall_ms = WALL_MS, .may_expire_parts = true, .cache = &cache, .alloc = owner_allocate};
+    is_together = slice_has_prefix(commands, slice_text("#together\n"));
+    edge = edge_new(&(struct edge_config){.version = "1",
+                                          .value_max = 1u << 14,
+                                          .args_max = 4096,
+                                          .ordered = owner_is_strong,
+                                          .together = owner_is_together,
+                                          .metrics = {&metrics}});
     edge_set_wall(edge, WALL_MS);
     conn = edge_conn_new(edge, LISTENER_RESP, true, 0);
-    (void)client_restore(payload);
-    while (commands.size > 0) {
-        (void)client_send(fuzz_cut(&commands, '\n'));
-        (void)client_send(slice_text("\n"));
-    }
+    send_payload(payload);
+    send_commands(commands);
     edge_conn_delete(conn);
     conn = edge_conn_new(edge, LISTENER_RESP, true, 0);
     check_value();
+    check_functions();
     edge_conn_delete(conn);
     edge_delete(edge);
+    if (cache)
+        redis_value_type.free_cache(cache);
     for (struct block *next; blocks; blocks = next) {
         next = blocks->next;
         free(blocks);

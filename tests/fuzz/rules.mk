@@ -38,10 +38,20 @@ $(BUILD)/asan/fuzz/%_fuzz: $(BUILD)/fuzz/obj/tests/fuzz/%_fuzz.o $(BUILD)/asan/l
 	$(call link_fuzz,$(LIBS_core))
 
 # Some targets use private headers, the fixture of a unit test, or a part of the command line tool.
-$(BUILD)/fuzz/obj/tests/fuzz/%.o clang-tidy/tests/fuzz/%: COMMON += -Isrc/frontends/edge -Isrc/cli -Itests/unit/sql
-$(BUILD)/fuzz/cron_fuzz: $(BUILD)/fuzz/libcli.a
-$(BUILD)/asan/fuzz/cron_fuzz: $(BUILD)/asan/libcli.a
-$(BUILD)/fuzz/cron_fuzz $(BUILD)/asan/fuzz/cron_fuzz: LIBS_core += $(LIBS_cli)
+$(BUILD)/fuzz/obj/tests/fuzz/%.o clang-tidy/tests/fuzz/%: COMMON += -Itests/unit/sql -Itests/unit/certs \
+	-Itests/unit/node -Isrc/frontends/edge -Isrc/frontends/proxy -Isrc/flows/backup -Isrc/flows/certs \
+	-Isrc/flows/files -Isrc/node -Isrc/host -Isrc/cli
+# $(call fuzz_builds,targets) names both programs of each target.
+fuzz_builds = $(foreach t,$(1),$(BUILD)/fuzz/$(t)_fuzz $(BUILD)/asan/fuzz/$(t)_fuzz)
+$(BUILD)/fuzz/cron_fuzz $(BUILD)/fuzz/cli_fuzz: $(BUILD)/fuzz/libcli.a
+$(BUILD)/asan/fuzz/cron_fuzz $(BUILD)/asan/fuzz/cli_fuzz: $(BUILD)/asan/libcli.a
+$(BUILD)/fuzz/peer_fuzz: $(BUILD)/fuzz/libhost.a
+$(BUILD)/asan/fuzz/peer_fuzz: $(BUILD)/asan/libhost.a
+$(call fuzz_builds,cron cli): LIBS_core += $(LIBS_cli)
+$(call fuzz_builds,cli peer text): LIBS_core += $(LIBS_test)
+$(call fuzz_builds,peer): LIBS_core += $(LIBS_host)
+# cli_fuzz.c answers the tool's requests itself.
+$(call fuzz_builds,cli): LIBS_core += $(foreach f,cli_ask cli_get_quietly curl_easy_perform,-Xlinker --wrap=$(f))
 
 # One input may take 5 s and one allocation 64 MiB: a decoder that reserves what a length claims
 # fails here (W9 of docs/internals/invariants.md).

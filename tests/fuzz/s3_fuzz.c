@@ -1,21 +1,28 @@
-/* s3_fuzz.c: requests to the S3 listener, signed by a second implementation of Signature Version 4.
+/* s3_fuzz.c: requests to the S3 listener, signed by a second implementation of both signatures.
  *
  * The first byte of the input selects the mode, the second the size of the pieces in which the
  * request is also sent, and the next two a byte to damage. Then come "METHOD PATH?QUERY" without
  * percent-encoding, header lines, an empty line and the body. Lines end in LF.
  *
  * The signature must be accepted, and the result must not depend on the pieces. An upload must
- * store what the client meant, and damage to signed content must not change what is stored. */
+ * store what the client meant, and damage to signed content must not change what is stored. A
+ * stored setting must be the document that was sent, and its compiled form must be readable. */
 #include <ctype.h>
 #include <jansson.h>
+#include <openssl/hmac.h>
 #include <sodium.h>
 #include <zlib.h>
 
+#include "files_impl.h"
 #include "fuzz_words.h"
 #include "http/edge_http.h"
+#include "http/edge_policy.h"
+#include "s3/s3_impl.h"
 
 #define TIME "20300101T000000Z"
 #define TIME_MS 1893456000000u
+#define TIME_HTTP "Tue, 01 Jan 2030 00:00:00 GMT"
+#define EXPIRES "1893456009"
 #define SCOPE "20300101/r/s3/aws4_request"
 #define ALGORITHM "AWS4-HMAC-SHA256"
 #define TEXT_MAX (1u << 16)
@@ -29,6 +36,7 @@ enum mode {
     TRAILED,   /* a signed checksum follows */
     FRAMED,    /* the body is already in unsigned aws-chunked framing */
     FORM,      /* the first line of the body is a policy, and the rest are further fields */
+    VERSION_2, /* Signature Version 2; it is in the query if the size of the input is odd */
     MODES
 };
 
@@ -218,6 +226,83 @@ static void client_head(enum mode mode, struct slice *input, const char *payload
             names.data, signature);
 }
 
+/* Writes what Signature Version 2 signs of the header lines, which it changes to lower case. */
+static void client_v2_headers(struct text *lines, const char *expires, struct text *out)
+{
+    struct slice md5 = SLICE_NONE, type = SLICE_NONE;
+    struct pairs pairs = {0};
+
+    for (struct slice rest = text_of(lines); rest.size > 0 && pairs.count < PAIRS_MAX;) {
+        char *lower = lines->data + lines->size - rest.size;
+        struct slice value = fuzz_cut(&rest, '\n'), name = fuzz_cut(&value, ':');
+
+        for (size_t i = 0; i < name.size; i++)
+            lower[i] = (char)tolower(name.data[i]);
+        value = text_trim(fuzz_cut(&value, '\r'));
+        md5 = !md5.data && slice_equal(name, slice_text("content-md5")) ? value : md5;
+        type = !type.data && slice_equal(name, slice_text("content-type")) ? value : type;
+        if (slice_has_prefix(name, slice_text("x-amz-")))
+            pairs_add(&pairs, name, value, false);
+    }
+    put(out, "%.*s\n%.*s\n%s", FUZZ_TEXT(md5), FUZZ_TEXT(type), expires);
+    for (unsigned i = 0; i < pairs.count; i++)
+        if (i > 0 && slice_equal(pairs.names[i], pairs.names[i - 1]))
+            put(out, ",%.*s", FUZZ_TEXT(pairs.values[i]));
+        else
+            put(out, "\n%.*s:%.*s", FUZZ_TEXT(pairs.names[i]), FUZZ_TEXT(pairs.values[i]));
+}
+
+/* Writes the parameters that Signature Version 2 signs. */
+static void client_v2_params(struct slice query, struct text *out)
+{
+    struct pairs pairs = {0};
+
+    for (unsigned count = 0; query.size > 0 && count < PAIRS_MAX;) {
+        struct slice value = fuzz_cut(&query, '&'), name = fuzz_cut(&value, '=');
+
+        count += name.size > 0;
+        if (slice_has_prefix(name, slice_text("response-")) ||
+            (s3_is_selector(name) && !slice_equal(name, slice_text("list-type"))))
+            pairs_add(&pairs, name, value, false);
+    }
+    for (unsigned i = 0; i < pairs.count; i++)
+        put(out, "%c%.*s%s%.*s", i ? '&' : '?', FUZZ_TEXT(pairs.names[i]),
+            pairs.values[i].size > 0 ? "=" : "", FUZZ_TEXT(pairs.values[i]));
+}
+
+/* Like client_head, with Signature Version 2. */
+static void client_v2_head(struct slice *input)
+{
+    static struct text lines, text, unused;
+    bool is_presigned = input->size % 2;
+    struct slice params = fuzz_cut(input, '\n'), method = fuzz_cut(&params, ' '), line;
+    uint8_t mac[20];
+    size_t start;
+
+    lines.size = text.size = unused.size = 0;
+    put(&lines, "Host: h\r\n%s", is_presigned ? "" : "X-Amz-Date: " TIME_HTTP "\r\n");
+    for (unsigned i = 0; (line = fuzz_cut(input, '\n')).size > 0 && i < PAIRS_MAX - 4; i++)
+        put(&lines, "%.*s\r\n", FUZZ_TEXT(line));
+    put(&request, "%.*s /", FUZZ_TEXT(method));
+    start = request.size - 1;
+    put_encoded(&request, fuzz_after(fuzz_cut(&params, '?'), 1), true);
+    put(&text, "%.*s\n", FUZZ_TEXT(method));
+    client_v2_headers(&lines, is_presigned ? EXPIRES : "", &text);
+    put(&text, "\n%s", request.data + start);
+    client_v2_params(params, &text);
+    client_query(params, &unused);
+    ensure(HMAC(EVP_sha1(), "secret", 6, (const uint8_t *)text.data, text.size, mac, NULL));
+    sodium_bin2base64(signature, sizeof signature, mac, sizeof mac, sodium_base64_VARIANT_ORIGINAL);
+    if (is_presigned) {
+        put(&request,
+            "%cAWSAccessKeyId=KEY&Expires=" EXPIRES "&Signature=", unused.size ? '&' : '?');
+        put_encoded(&request, slice_text(signature), false);
+    }
+    put(&request, " HTTP/1.1\r\n%s", lines.data);
+    if (!is_presigned)
+        put(&request, "Authorization: AWS KEY:%s\r\n", signature);
+}
+
 static void client_chunks(struct slice input, bool has_trailer, struct text *body)
 {
     char line[64], code[16];
@@ -276,14 +361,17 @@ static size_t client_make(enum mode mode, struct slice input)
     while (fuzz_cut(&rest, '\n').size > 0)
         continue;
     body.size = 0;
-    client_head(mode, &input, payloads[mode] ? payloads[mode] : memcpy(hash, sha256(rest), 65));
+    if (mode == VERSION_2)
+        client_v2_head(&input);
+    else
+        client_head(mode, &input, payloads[mode] ? payloads[mode] : memcpy(hash, sha256(rest), 65));
     if (mode == CHUNKED || mode == TRAILED)
         client_chunks(rest, mode == TRAILED, &body);
     else if (mode == FORM)
         client_form(rest, &body);
     else
         put_slice(&body, rest);
-    if (mode == HASHED || mode == PRESIGNED)
+    if (mode == HASHED || mode == PRESIGNED || mode == VERSION_2)
         put_slice(&content, rest);
     for (size_t at = 0, size = 1; mode == FRAMED && size > 0 && at < body.size; at++) {
         size = strtoul(body.data + at, NULL, 16);
@@ -300,7 +388,11 @@ static size_t client_make(enum mode mode, struct slice input)
     return body.size;
 }
 
-/* --- the peer, whose buckets are empty */
+/* --- the peer. Its bucket "bucket" is empty. "locked" has only Object Lock and a policy. */
+
+#define POLICY                                                                                     \
+    "{\"Statement\":{\"Effect\":\"Allow\",\"Principal\":\"*\",\"Action\":\"s3:GetObject\","        \
+    "\"Resource\":\"arn:aws:s3:::locked/p?b*c\"}}"
 
 struct outcome_seen {
     unsigned writes;
@@ -310,18 +402,72 @@ struct outcome_seen {
 static bool peer_is_strong(void *context, struct slice ns)
 {
     (void)context;
-    return slice_equal(ns, slice_text("bucket"));
+    return slice_equal(ns, slice_text("bucket")) || slice_equal(ns, slice_text("locked"));
+}
+
+/* Returns the value of a key, or nothing. */
+static struct slice peer_value(const struct op *op)
+{
+    static const uint8_t versioning[10] = {VERSIONING_ENABLED, [8] = 1};
+
+    if (slice_equal(op->ns, slice_text(S3_KEYS_NAMESPACE)))
+        return slice_text("{\"secret_access_key\":\"secret\",\"privileged\":true}");
+    if (!slice_equal(op->ns, slice_text("locked")))
+        return SLICE_NONE;
+    if (slice_equal(op->key, slice_text(FILE_VERSIONING_KEY)))
+        return slice_of(versioning, sizeof versioning);
+    return slice_equal(op->key, slice_text(FILE_POLICY_KEY)) ? slice_text(POLICY) : SLICE_NONE;
+}
+
+static void check_rules(struct slice rules)
+{
+    const struct file_flow flow = {.path = slice_text("a"), .config.day_ms = 1, .wall_ms = TIME_MS};
+    const struct slice tags = slice_text("k=v");
+    buffer_auto again = {.max = SIZE_MAX / 2};
+    struct file_rule rule;
+
+    for (struct reader in = reader_over(rules); file_rule_take(&in, &rule);)
+        file_rule_put(&again, &rule);
+    ensure(slice_equal(buffer_slice(&again), rules));
+    for (unsigned kind = SUBJECT_CURRENT; kind <= SUBJECT_UPLOAD; kind++) {
+        struct file_subject subject = {.kind = kind, .since_ms = TIME_MS / 2, .size = 9};
+        bool may_expire = file_rules_expire(rules, &flow, &subject);
+
+        subject.tags = &tags;
+        ensure(may_expire || !file_rules_expire(rules, &flow, &subject));
+    }
+}
+
+static void check_setting(const struct op *op)
+{
+    bool is_lifecycle = slice_equal(op->key, slice_text(FILE_LIFECYCLE_KEY));
+    bool is_policy = slice_equal(op->key, slice_text(FILE_POLICY_KEY));
+    struct slice compiled = op->kv.body, document = fuzz_cut(&compiled, 0);
+
+    ensure(!(is_lifecycle || is_policy) || content.size == 0 ||
+           slice_equal(document, s3_trim(text_of(&content))));
+    if (is_lifecycle)
+        check_rules(compiled);
+    if (slice_equal(op->key, slice_text(FILE_RETENTION_KEY)) && compiled.size > 0)
+        ensure(file_retention_take(compiled).mode != RETENTION_NONE);
+    ensure(!is_policy || !edge_policy_check(document, op->ns));
+    for (unsigned action = 0; is_policy && action < POLICY_ACTIONS; action++) {
+        (void)edge_policy_allows(document, op->ns, action, slice_text("a/\303\244"));
+        ensure(!edge_policy_allows(document, slice_text("other"), action, slice_text("a/b")));
+    }
 }
 
 static void peer_answer(struct edge_conn *conn, const struct op *op, uint32_t slot,
                         struct outcome_seen *seen)
 {
-    static const struct result_space space;
-    const struct result_value key = {.body = slice_text("{\"secret_access_key\":\"secret\"}")};
+    bool is_locked = slice_equal(op->ns, slice_text("locked"));
+    const struct result_space space = {.history_ms = is_locked ? HISTORY_FOREVER_MS : 0,
+                                       .has_object_lock = is_locked};
+    const struct result_value value = {.body = peer_value(op), .revision = 2};
     struct result result = {.kind = op->kind};
 
-    if (op->kind == OP_GET && slice_equal(op->ns, slice_text(S3_KEYS_NAMESPACE)))
-        result = (struct result){.kind = OP_GET, .values = &key, .value_count = 1};
+    if (op->kind == OP_GET && value.body.size > 0)
+        result = (struct result){.kind = OP_GET, .values = &value, .value_count = 1};
     else if (op->kind == OP_GET)
         result.status = STATUS_MISSING;
     else if (op->kind == OP_SPACE_GET)
@@ -332,6 +478,7 @@ static void peer_answer(struct edge_conn *conn, const struct op *op, uint32_t sl
     if (op->kind == OP_PUT) {
         seen->stored.size = 0;
         put_slice(&seen->stored, op->kv.body);
+        check_setting(op);
     }
     edge_conn_reply(conn, slot, 0, &result);
 }
@@ -370,12 +517,32 @@ static const char *summary(const struct outcome_seen *seen, char text[80])
     return text;
 }
 
+/* Returns false if the query has headers or a signature, which client_v2_head does not sign. */
+static bool query_is_plain(struct slice input)
+{
+    char line[4096];
+
+    snprintf(line, sizeof line, "%.*s", FUZZ_TEXT(input));
+    line[strcspn(line, "\n")] = 0;
+    return !strcasestr(line, "x-amz-") && !strcasestr(line, "content-") &&
+           !strstr(line, "Expires") && !strstr(line, "Signature");
+}
+
 /* Returns false if the input may end a header line early, or contradict what the client signs. */
 static bool head_is_plain(struct slice input)
 {
     const uint8_t *end = fuzz_find(input, "\n\n");
+    struct slice rest;
 
     input.size = end ? (size_t)(end - input.data) : input.size;
+    rest = input;
+    (void)fuzz_cut(&rest, '\n');
+    while (rest.size > 0) {
+        struct slice line = fuzz_cut(&rest, '\n');
+
+        if (fuzz_find(fuzz_cut(&line, ':'), "&")) /* it would split X-Amz-SignedHeaders */
+            return false;
+    }
     return !memchr(input.data, 0, input.size) && !fuzz_find(input, "\r") &&
            !fuzz_find(input, "X-Amz-") && !fuzz_find(input, "-sha256") &&
            !fuzz_find(input, "uthorization") && !fuzz_find(input, "ontent-Length");
@@ -402,13 +569,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     ensure(strcmp(summary(&whole, one), summary(&other, two)) == 0);
     ensure(slice_equal(text_of(&whole.stored), text_of(&other.stored)));
     ensure(mode != RAW || whole.writes == 0);
-    if (mode != RAW && mode != FORM && head_is_plain(input))
+    if (mode != RAW && mode != FORM && head_is_plain(input) &&
+        (mode != VERSION_2 || query_is_plain(input)))
         ensure(!strstr(one, "SignatureDoes"));
     if (mode == RAW || mode == FORM || !strstr(whole.response.data, "\r\nETag: ") ||
         strncmp(request.data, "PUT ", 4) != 0)
         return 0;
     ensure(slice_equal(text_of(&whole.stored), text_of(&content)));
-    if (mode == PRESIGNED || mode == FRAMED || body_size == 0)
+    if (mode == PRESIGNED || mode == FRAMED || mode == VERSION_2 || body_size == 0)
         return 0;
     request.data[request.size - 1 - (size_t)(data[2] << 8 | data[3]) % body_size] ^=
         (char)(1 << data[0] / 32);

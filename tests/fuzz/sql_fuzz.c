@@ -1,6 +1,7 @@
 /* sql_fuzz.c: the input is a statement. Split into a map and a reduce, it must return what plain
  * SQLite returns from ordinary tables, unless that depends on the order of the rows or on the time.
  * A statement that SQLite refuses is only planned, with EXPLAIN. */
+#include <ctype.h>
 #include <math.h>
 #include <sqlite3.h>
 
@@ -13,7 +14,7 @@
 /* Parts of the errors for statements that SQLite runs, but docs/reference/sql.md rules out. */
 #define REFUSALS                                                                                   \
     "no such namespace|no such table|two spellings|alias|only one statement|"                      \
-    "not authorized|unrecognized token|cannot have ORDER BY"
+    "not authorized|unrecognized token|cannot have ORDER BY|precisions in printf"
 
 static const char *const DOCUMENTS[][3] = {
     {"t", "k1", "{\"a\":1,\"b\":\"x\",\"c\":2.5,\"j\":{\"n\":1}}"},
@@ -160,8 +161,11 @@ static bool product_run(const char *statement, bool is_ordered, struct rows *row
 static bool reference_is_stable(sqlite3_stmt *query, bool is_ordered, const struct rows *first)
 {
     static struct rows again;
-    bool is_stable = true;
+    /* printf returns NULL, without an error, for a text that exceeds the reference's limit. */
+    int length_max = sqlite3_limit(reference, SQLITE_LIMIT_LENGTH, 40 << 20);
+    bool is_stable = reference_run(query, is_ordered, &again) && rows_are_equal(first, &again);
 
+    sqlite3_limit(reference, SQLITE_LIMIT_LENGTH, length_max);
     for (unsigned seed = 1; is_stable && seed <= SHUFFLES; seed++) {
         reference_fill(seed);
         is_stable = reference_run(query, is_ordered, &again) && rows_are_equal(first, &again);
@@ -183,12 +187,21 @@ static bool mentions(const char *text, const char *list)
     return false;
 }
 
+/* Returns whether T or U appears as a word. Unlike tables, namespaces are case-sensitive. */
+static bool mentions_other_case(const char *text)
+{
+    for (const char *at = text; (at = strpbrk(at, "TU")); at++)
+        if (at > text && !isalpha((uint8_t)at[-1]) && !isalnum((uint8_t)at[1]))
+            return true;
+    return false;
+}
+
 static void fuzz_compare(const char *statement, sqlite3_stmt *query, bool is_ordered)
 {
     static struct rows ours, theirs;
     bool is_answered;
 
-    if (!reference_run(query, is_ordered, &theirs))
+    if (mentions_other_case(statement) || !reference_run(query, is_ordered, &theirs))
         return;
     is_answered = product_run(statement, is_ordered, &ours);
     if (is_answered ? rows_are_equal(&ours, &theirs) : mentions(fixture.error.detail, REFUSALS))
