@@ -71,13 +71,27 @@ static void reference_fill(uint64_t seed)
     }
 }
 
+/* Returns the time of the fixture, in milliseconds of the Julian day count, for datetime(). */
+static int reference_time(sqlite3_vfs *vfs, sqlite3_int64 *ms)
+{
+    (void)vfs;
+    *ms = INT64_C(210866760000000) + (int64_t)SQL_FIXTURE_NOW;
+    return SQLITE_OK;
+}
+
 static void fuzz_open(void)
 {
+    static sqlite3_vfs vfs;
+
     json_object_seed(1);
     sql_fixture_open(&fixture);
     for (size_t i = 0; i < DOCUMENT_COUNT; i++)
         sql_fixture_put(&fixture, DOCUMENTS[i][0], DOCUMENTS[i][1], DOCUMENTS[i][2]);
-    ensure(!sqlite3_open(":memory:", &reference));
+    vfs = *sqlite3_vfs_find(NULL);
+    vfs.zName = "reference";
+    vfs.xCurrentTimeInt64 = reference_time;
+    ensure(!sqlite3_vfs_register(&vfs, false));
+    ensure(!sqlite3_open_v2(":memory:", &reference, SQLITE_OPEN_READWRITE, vfs.zName));
     ensure(!sqlite3_exec(reference,
                          "CREATE TABLE t(key TEXT,a,b,c,j); CREATE TABLE u(key TEXT,a,d)", NULL,
                          NULL, NULL));
@@ -201,8 +215,14 @@ static void fuzz_compare(const char *statement, sqlite3_stmt *query, bool is_ord
     static struct rows ours, theirs;
     bool is_answered;
 
-    if (mentions_other_case(statement) || !reference_run(query, is_ordered, &theirs))
+    if (mentions_other_case(statement))
         return;
+    if (!reference_run(query, is_ordered, &theirs)) {
+        /* Our own parsers must see the paths and documents that SQLite refuses, too. */
+        if (mentions(sqlite3_errmsg(reference), "json"))
+            json_decref(sql_fixture_query(&fixture, statement));
+        return;
+    }
     is_answered = product_run(statement, is_ordered, &ours);
     if (is_answered ? rows_are_equal(&ours, &theirs) : mentions(fixture.error.detail, REFUSALS))
         return;
