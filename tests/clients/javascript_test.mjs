@@ -25,36 +25,6 @@ function spoil(...fates) {
 }
 
 const tests = {
-  async "a change keeps the expiry and the headers"() {
-    const put = (path, body, headers) => fetch(peers[0] + path, { method: "PUT", body, headers });
-    const read = async (path) => (await fetch(peers[0] + path)).headers;
-    const left = async (path) => (Date.parse((await read(path)).get("Gossamer-Expires")) - Date.now()) / 1000;
-    const kept = { "Content-Type": "text/csv", "Gossamer-Meta-Owner": "ann", "Cache-Control": "public" };
-    await put("/v1/kv/javascript/brief?ttl=1h", "a", kept);
-    await store.change("brief", () => store.change("brief", () => "b").then(() => "c"));
-    assert.equal(await store.change("brief", (now) => now), "b,c");
-    for (const name in kept) assert.equal((await read("/v1/kv/javascript/brief")).get(name), kept[name]);
-    assert.ok(Math.abs((await left("/v1/kv/javascript/brief")) - 3580) < 25);
-    await put("/v1/namespaces/sliding", '{"ttl": "2h"}');
-    await put("/v1/kv/sliding/js?ttl=1h", "a");
-    await new Store("sliding", { peers: peers[0] }).change("js", () => "b");
-    assert.ok((await left("/v1/kv/sliding/js")) > 7000);
-  },
-
-  async "skipped keys are logged once"() {
-    const [warn, logged] = [console.warn, []];
-    await store.add("skipped/1");
-    await store.add("skipped/2");
-    console.warn = (line) => logged.push(line);
-    try {
-      for await (const pair of new Store("javascript", { peers }).items("skipped/")) assert.fail(pair[0]);
-    } finally {
-      console.warn = warn;
-    }
-    assert.equal(logged.length, 1);
-    assert.match(logged[0], /skipped\/1/);
-  },
-
   async "a wrong route is not a missing key"() {
     await assert.rejects(new Store("javascript", { peers: `${peers[0]}/v1` }).get("k"), { status: 404 });
   },

@@ -9,8 +9,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include <curl/curl.h>
-
 #include "gossamer.h"
 
 #undef NDEBUG
@@ -107,43 +105,6 @@ static bool becomes_c_twice(void *context, const struct gossamer_bytes *now,
 
     assert(gossamer_change(context, "k", becomes, c) == GOSSAMER_OK);
     return becomes(c, now, made);
-}
-
-/* Returns whether the header of a key starts with `wanted`. */
-static bool has_header(const char *peer, const char *key, const char *name, const char *wanted)
-{
-    CURL *curl = curl_easy_init();
-    struct curl_header *header;
-    char url[200];
-    bool has;
-
-    snprintf(url, sizeof url, "%s/v1/kv/c/%s", peer, key);
-    curl_easy_setopt(curl, CURLOPT_URL, url);
-    curl_easy_setopt(curl, CURLOPT_NOBODY, 1L);
-    assert(curl_easy_perform(curl) == CURLE_OK);
-    has = curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK &&
-          strncmp(header->value, wanted, strlen(wanted)) == 0;
-    curl_easy_cleanup(curl);
-    return has;
-}
-
-static void test_a_change_keeps_the_expiry_and_the_headers(struct gossamer *store, const char *peer)
-{
-    struct curl_slist *headers = curl_slist_append(NULL, "Gossamer-Meta-Owner: ann");
-    CURL *curl = curl_easy_init();
-    char url[200], b[] = "b";
-
-    snprintf(url, sizeof url, "%s/v1/kv/c/kept?ttl=1h", peer);
-    curl_easy_setopt(curl, CURLOPT_URL, url);
-    curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, "PUT");
-    curl_easy_setopt(curl, CURLOPT_POSTFIELDS, "a");
-    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-    assert(curl_easy_perform(curl) == CURLE_OK);
-    curl_easy_cleanup(curl);
-    curl_slist_free_all(headers);
-    assert(gossamer_change(store, "kept", becomes, b) == GOSSAMER_OK && holds(store, "kept", "b"));
-    assert(has_header(peer, "kept", "Gossamer-Meta-Owner", "ann"));
-    assert(has_header(peer, "kept", "Gossamer-Expires", "2"));
 }
 
 static void test_siblings(struct gossamer *store)
@@ -554,7 +515,6 @@ int main(int count, char **peers)
     store = opened(all, joined, NULL);
     test_values(store);
     test_siblings(store);
-    test_a_change_keeps_the_expiry_and_the_headers(store, peers[1]);
     test_once(store);
     test_peers(peers[2]);
     test_addresses(peers[1]);

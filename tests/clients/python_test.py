@@ -15,7 +15,6 @@ import unittest
 import urllib.request
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime
 from typing import Any
 from unittest import mock
 
@@ -167,41 +166,6 @@ class ClientTest(unittest.TestCase):
         self.assertTrue(self.store.create("only", "1"))
         self.assertFalse(self.store.create("only", "2"))
         self.assertEqual(self.store.get("only"), b"1")
-
-    def test_a_change_keeps_the_expiry_and_the_headers(self) -> None:
-        def ask(path: str, body: Any = None, **fields: str) -> http.client.HTTPMessage:
-            request = urllib.request.Request(PEERS[0] + path, body, fields,
-                                             method="PUT" if body else "GET")
-            with urllib.request.urlopen(request) as answer:
-                return answer.headers  # type: ignore[no-any-return]
-
-        def left(path: str) -> float:
-            return datetime.fromisoformat(ask(path)["Gossamer-Expires"]).timestamp() - time.time()
-
-        def with_sibling(_: object) -> str:
-            self.store.change("brief", lambda _: "b")
-            return "c"
-
-        kept = {"Content-Type": "text/csv", "Gossamer-Meta-Owner": "ann", "Cache-Control": "public"}
-        ask("/v1/kv/python/brief?ttl=1h", b"a", **kept)
-        self.store.change("brief", with_sibling)
-        self.assertEqual(self.store.session().change("brief", lambda now: now or ""), b"b,c")
-        self.assertEqual({name: ask("/v1/kv/python/brief")[name] for name in kept}, kept)
-        self.assertAlmostEqual(left("/v1/kv/python/brief"), 3580, delta=25)
-        self.store.change("brief", lambda _: "d", ttl="2h")
-        self.assertGreater(left("/v1/kv/python/brief"), 7000)
-        ask("/v1/namespaces/sliding", b'{"ttl": "2h"}')
-        ask("/v1/kv/sliding/k?ttl=1h", b"a")
-        Store("sliding", PEERS[:1]).change("k", lambda _: "b")
-        self.assertGreater(left("/v1/kv/sliding/k"), 7000)
-
-    def test_skipped_keys_are_logged_once(self) -> None:
-        self.store.add("skipped/1")
-        self.store.add("skipped/2")
-        with self.assertLogs("gossamer") as log:
-            self.assertEqual(list(self.store.items("skipped/")), [])
-        self.assertEqual(len(log.output), 1)
-        self.assertIn("skipped/1", log.output[0])
 
     def test_a_life_ends(self) -> None:
         self.store.put("short", "x", ttl="1s")

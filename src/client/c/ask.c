@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
@@ -119,7 +118,7 @@ void ask_trust(const struct gossamer *store, CURL *curl)
 
 bool ask_url(struct gossamer *store, const struct ask *ask, char url[ASK_URL_MAX])
 {
-    char *space = curl_easy_escape(store->curl, ask->space ? ask->space : store->space, 0);
+    char *space = curl_easy_escape(store->curl, store->space, 0);
     char *key = ask->key ? curl_easy_escape(store->curl, ask->key, 0) : NULL;
     const char *query = ask->query ? ask->query : "", *ttl = ask->ttl ? ask->ttl : "";
     const char *peer = store->peer[store->at];
@@ -150,12 +149,6 @@ struct curl_slist *ask_fields(const struct gossamer *store, const struct ask *as
     fields = ask_field(fields, "Gossamer-Session", store->session);
     fields = ask_field(fields, "Gossamer-Context", ask->context);
     fields = ask_field(fields, "If-None-Match", ask->is_first ? "*" : NULL);
-    for (const char *line = ask->kept; line && *line; line = strchr(line, '\n') + 1) {
-        char header[ASK_KEPT_MAX];
-
-        snprintf(header, sizeof header, "%.*s", (int)strcspn(line, "\n"), line);
-        fields = curl_slist_append(fields, header);
-    }
     return ask_field(fields, "Expect", " "); /* no pause before a large body */
 }
 
@@ -189,43 +182,6 @@ static void ask_keep(CURL *curl, const char *name, char into[ASK_FIELD_MAX])
 
     if (curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &found) == CURLHE_OK)
         snprintf(into, ASK_FIELD_MAX, "%s", found->value);
-}
-
-/* The new value may not be encoded, so Content-Encoding does not stay. */
-static bool ask_header_stays(const struct curl_header *header)
-{
-    return strcasecmp(header->name, "Content-Type") == 0 ||
-           (strcasecmp(header->name, "Cache-Control") == 0 &&
-            strcmp(header->value, "no-store") != 0) ||
-           (strncasecmp(header->name, "Gossamer-Meta-", 14) == 0 &&
-            strcasecmp(header->name + 14, "Change") != 0);
-}
-
-/* Notes the expiry and the stored headers of a value. */
-static void ask_keep_stored(CURL *curl, struct answer *answer)
-{
-    struct curl_header *header = NULL;
-
-    while ((header = curl_easy_nextheader(curl, CURLH_HEADER, -1, header))) {
-        size_t used = strlen(answer->kept), left = sizeof answer->kept - used;
-        struct tm utc = {0};
-        const char *fraction;
-
-        if (ask_header_stays(header) && (size_t)snprintf(answer->kept + used, left, "%s: %s\n",
-                                                         header->name, header->value) >= left)
-            answer->kept[used] = 0;
-        if (strcasecmp(header->name, "Gossamer-Expires") == 0 &&
-            (fraction = strptime(header->value, "%Y-%m-%dT%H:%M:%S.", &utc)))
-            answer->expires_ms = (int64_t)timegm(&utc) * 1000 + strtol(fraction, NULL, 10);
-    }
-}
-
-/* The peers' Date has no fraction, so our clock supplies it if the two agree. */
-int64_t ask_peers_time_ms(const struct gossamer *store)
-{
-    bool agrees = store->ahead_ms > -1000 && store->ahead_ms <= 0;
-
-    return ask_clock_ms(CLOCK_REALTIME) + (agrees ? 0 : store->ahead_ms);
 }
 
 /* Asks the peer whose turn it is, once. */
@@ -281,8 +237,6 @@ static void ask_peer(struct gossamer *store, const struct ask *ask, const char *
         (date = curl_getdate(found->value, NULL)) > 0)
         store->ahead_ms = (int64_t)date * 1000 - ask_clock_ms(CLOCK_REALTIME);
     ask_keep(curl, "Gossamer-Context", answer->context);
-    if (answer->status == 200)
-        ask_keep_stored(curl, answer);
     answer->is_strong =
         curl_easy_header(curl, "Gossamer-Revision", 0, CURLH_HEADER, -1, &found) == CURLHE_OK;
     if (store->session[0])

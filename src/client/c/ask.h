@@ -11,7 +11,6 @@
 #define ASK_PEERS_MAX 64
 #define ASK_URL_MAX 16384 /* bytes: the longest key all in escapes, and a cursor */
 #define ASK_FIELD_MAX 2048
-#define ASK_KEPT_MAX 4096 /* bytes: all headers that are stored with a value */
 
 struct gossamer {
     struct gossamer_options options;
@@ -27,13 +26,11 @@ struct gossamer {
 /* A request: everything but the store may be left out. */
 struct ask {
     const char *method; /* NULL: GET */
-    const char *room;   /* "kv", "crdt", "watch" or "namespaces"; NULL: kv */
-    const char *space;  /* NULL: the store's */
+    const char *room;   /* "kv", "crdt" or "watch"; NULL: kv */
     const char *key;    /* NULL: the namespace itself */
     const char *query;  /* escaped, without the question mark */
     const char *ttl;
     const char *context; /* what a write replaces */
-    const char *kept;    /* further headers, as in struct answer */
     bool is_once;        /* takes effect once, even in an eventual namespace */
     bool is_distinct;    /* stays a sibling of a concurrent write, even of an equal one */
     bool is_first;       /* only if there is no value */
@@ -44,12 +41,10 @@ struct answer {
     long status; /* 0: nobody answered */
     struct gossamer_bytes body;
     char context[ASK_FIELD_MAX];
-    char kept[ASK_KEPT_MAX]; /* the value's headers that stay when it changes, one on each line */
-    int64_t expires_ms;      /* since 1970; 0: the value does not expire */
-    bool is_strong;          /* the key has a revision */
-    bool is_unmerged;        /* `body` is only the newest of several values */
-    bool is_untrusted;       /* the peer's certificate failed verification */
-    unsigned unanswered;     /* copies of the request that were sent and got no response */
+    bool is_strong;      /* the key has a revision */
+    bool is_unmerged;    /* `body` is only the newest of several values */
+    bool is_untrusted;   /* the peer's certificate failed verification */
+    unsigned unanswered; /* copies of the request that were sent and got no response */
 };
 
 /* How long something is tried. */
@@ -71,8 +66,6 @@ struct curl_slist *ask_fields(const struct gossamer *store, const struct ask *as
 bool ask_grow(struct gossamer_bytes *bytes, const void *data, size_t size);
 /* ask_value decodes a value in a JSON document: `data` or `data_b64`, each NULL where it is not. */
 struct gossamer_bytes ask_value(const char *data, size_t size, const char *base64);
-/* ask_peers_time_ms returns the time of the peers, in milliseconds since 1970. */
-int64_t ask_peers_time_ms(const struct gossamer *store);
 void ask_pause(unsigned ms);
 /* ask_patience begins the time that a store has; ask_is_patient tells that there is some for a
  * pause and another try; ask_rest makes that pause. */

@@ -9,10 +9,6 @@
 
 #include <jansson.h>
 
-#define TTL_MIN_MS INT64_C(1000)
-#define TTL_MAX_MS (INT64_C(3650) * 86400000)
-#define TTL_SIZE 24 /* bytes of a TTL as text */
-
 struct gossamer_bytes gossamer_text(const char *text)
 {
     return (struct gossamer_bytes){(char *)(uintptr_t)text, strlen(text)};
@@ -202,68 +198,20 @@ static bool bytes_are_equal(struct gossamer_bytes a, struct gossamer_bytes b)
     return a.data && b.data && a.size == b.size && memcmp(a.data, b.data, a.size) == 0;
 }
 
-/* Writes the TTL that keeps a value's expiry, or nothing to leave it to the namespace. */
-static enum gossamer_outcome store_kept_ttl(struct gossamer *store, int64_t expires_ms,
-                                            char ttl[TTL_SIZE])
-{
-    struct answer answer;
-    enum gossamer_outcome outcome = ask_peers(store, &(struct ask){.room = "namespaces"}, &answer);
-    int64_t left_ms;
-    json_t *settings;
-
-    if (outcome == GOSSAMER_MISSING) {
-        gossamer_free(&answer.body);
-        outcome =
-            ask_peers(store, &(struct ask){.room = "namespaces", .space = "_default"}, &answer);
-    }
-    settings = answer.body.data ? json_loads(answer.body.data, 0, NULL) : NULL;
-    left_ms = expires_ms - ask_peers_time_ms(store);
-    if (json_is_null(json_object_get(settings, "ttl")))
-        snprintf(ttl, TTL_SIZE, "%" PRId64 "ms",
-                 left_ms < TTL_MIN_MS   ? TTL_MIN_MS
-                 : left_ms > TTL_MAX_MS ? TTL_MAX_MS
-                                        : left_ms);
-    json_decref(settings);
-    gossamer_free(&answer.body);
-    return outcome == GOSSAMER_MISSING || answer.status == 403 ? GOSSAMER_OK : outcome;
-}
-
-/* Finds the headers and the TTL that a value keeps. Of siblings, those of the newest stay. */
-static enum gossamer_outcome store_kept(struct gossamer *store, const char *key,
-                                        struct answer *shown, char ttl[TTL_SIZE])
-{
-    if (shown->status == 300) {
-        struct answer newest;
-        enum gossamer_outcome outcome = ask_peers(store, &(struct ask){.key = key}, &newest);
-
-        gossamer_free(&newest.body);
-        if (outcome != GOSSAMER_OK && outcome != GOSSAMER_MISSING)
-            return outcome;
-        memcpy(shown->kept, newest.kept, sizeof shown->kept);
-        shown->expires_ms = newest.expires_ms;
-    }
-    return shown->expires_ms ? store_kept_ttl(store, shown->expires_ms, ttl) : GOSSAMER_OK;
-}
-
 /* Reads, changes and writes once. `is_late`: another write came first, so nothing was stored. */
 static enum gossamer_outcome store_change(struct gossamer *store, const char *key,
                                           gossamer_update *update, void *context, bool *is_late)
 {
-    char ttl[TTL_SIZE] = "";
     struct answer shown, answer = {0};
     enum gossamer_outcome outcome = store_read(store, key, &shown);
     /* Older peers have no context for a key that is new. Where it may be strong, a write that is
      * repeated must not take itself for another's. */
     struct ask ask = {.method = "PUT",
                       .key = key,
-                      .ttl = ttl,
-                      .kept = shown.kept,
                       .context = shown.context,
                       .is_first = !shown.context[0],
                       .is_once = outcome == GOSSAMER_MISSING || shown.is_strong};
 
-    if (outcome == GOSSAMER_OK)
-        outcome = store_kept(store, key, &shown, ttl);
     if (shown.is_unmerged) {
         outcome = GOSSAMER_REFUSED;
         snprintf(store->error, sizeof store->error,

@@ -86,8 +86,7 @@ enum gossamer_outcome gossamer_create(struct gossamer *store, const char *key,
 /* gossamer_change reads the value and stores the result of `update`. A concurrent write is kept as
  * a sibling, which `merge` combines on the next read. Without `merge`, a key that has siblings is
  * refused. In a strong namespace, `update` is instead called again; the result is GOSSAMER_REFUSED
- * if no attempt succeeds within `patience_ms`. The key keeps its stored headers. It also keeps its
- * expiry, unless its namespace has a TTL, which then starts again. */
+ * if no attempt succeeds within `patience_ms`. */
 enum gossamer_outcome gossamer_change(struct gossamer *store, const char *key,
                                       gossamer_update *update, void *context);
 /* gossamer_delete deletes a key. It is not an error if the key does not exist. */

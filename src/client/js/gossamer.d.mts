@@ -70,8 +70,7 @@ export class Store<Binary extends boolean = false> {
   /**
    * Reads the value, stores update(value) and returns the new value. A concurrent write is kept as a sibling, which
    * `merge` combines on the next read. Without `merge`, a key that has siblings throws GossamerError. In a strong
-   * namespace, `update` is instead called again with the concurrent value. The key keeps its stored headers. Without
-   * `ttl`, it also keeps its expiry, unless its namespace has a TTL, which then starts again.
+   * namespace, `update` is instead called again with the concurrent value.
    */
   change<New extends Storable>(
     key: string,

@@ -19,8 +19,6 @@ const LATE_MS = 3000; // a peer refuses a write that arrives later, so it cannot
 const BYTES_PER_MS = 256; // both grow with the size of the value
 const QUIET_MS = 25000; // a live watch sends a heartbeat every 10 seconds
 const IN_FLIGHT_MAX = 64; // each request needs a connection, and opening hundreds at once would exceed ASK_MS
-const TTL_MIN_MS = 1000;
-const TTL_MAX_MS = 3650 * 86400000;
 const NAMESPACE = Symbol(); // in place of a key
 const AGAIN = new Set([408, 429, 500, 502, 503, 504]);
 const UNTRUSTED = /CERT|UNABLE_TO_VERIFY/; // Node's codes for a certificate that failed verification
@@ -52,7 +50,6 @@ export class Store {
   #ca;
   #ahead = 0; // milliseconds by which the peers' clock is ahead of ours
   #last = Promise.resolve(); // requests of a session go one after the other
-  #hasSkipped = false;
   #inFlight = 0;
   #waiting = []; // resumes the attempts that exceed IN_FLIGHT_MAX
 
@@ -91,9 +88,6 @@ export class Store {
     const end = Date.now() + this.patience;
     for (let pause = PAUSE_MS; ; pause = await relax(pause)) {
       const { value, headers } = await this.#read(key, true);
-      const hasSiblings = value !== null && headers.has("Gossamer-Siblings"); // then the newest one's headers stay
-      const old = hasSiblings ? (await this.#ask("GET", this.#path(key), { also: [404] })).headers : headers;
-      const path = this.#path(key, { ttl: ttl || (await this.#keptTtl(old)) });
       const body = stored(await update(value));
       const context = headers.get("Gossamer-Context"); // older peers have none for a key that is new
       const fields = context ? { "Gossamer-Context": context } : { "If-None-Match": "*" };
@@ -102,8 +96,7 @@ export class Store {
       if (isOnce) fields["Idempotency-Key"] = number();
       const isSame = typeof body === "string" && body === value; // bytes may have been changed in place
       if (!isSame && !headers.has("Gossamer-Revision")) fields[CHANGE_ID] = number();
-      Object.assign(fields, keptHeaders(old, body));
-      const answer = await this.#ask("PUT", path, { body, fields, also: isOnce ? [412] : [] });
+      const answer = await this.#ask("PUT", this.#path(key, { ttl }), { body, fields, also: isOnce ? [412] : [] });
       if (answer.status !== 412) return body;
       if (Date.now() + pause > end) throw new GossamerError(412, OVERTAKEN);
     }
@@ -126,10 +119,7 @@ export class Store {
     for (let next = ""; next !== null; ) {
       const page = await this.#page(prefix, { values: true, next });
       for (const item of page.items) {
-        if (!isPlain(item)) {
-          this.#noteSkipped(item);
-          continue;
-        }
+        if (!isPlain(item)) continue;
         const key = keyOf(item);
         const value = ((item.siblings ?? 1) === 1 ? this.#inline(key, item) : null) ?? (await this.get(key));
         if (value !== null) yield [key, value];
@@ -179,7 +169,6 @@ export class Store {
   async *#changed(event, change, known) {
     const key = keyOf(change);
     if (!isPlain(change)) {
-      this.#noteSkipped(change);
       if (known.delete(key)) yield [key, null];
       return;
     }
@@ -187,26 +176,6 @@ export class Store {
     if (value === null) return;
     known.add(key);
     yield [key, value];
-  }
-
-  /* Logs the first key that exists, but that items() and watch() cannot return. */
-  #noteSkipped(item) {
-    if (this.#hasSkipped || !item.type || keyOf(item).startsWith("\0")) return;
-    this.#hasSkipped = true;
-    const example = `${JSON.stringify(keyOf(item))} in ${this.namespace}`;
-    console.warn(`gossamer: items() and watch() skip CRDTs, Redis collections and large files, such as ${example}`);
-  }
-
-  /* Returns the TTL that keeps a value's expiry, or "" to leave it to the namespace. */
-  async #keptTtl(headers) {
-    if (!headers.has("Gossamer-Expires")) return "";
-    const settings = (name) => this.#ask("GET", `/v1/namespaces/${encodeURIComponent(name)}`, { also: [403, 404] });
-    let answer = await settings(this.namespace);
-    if (answer.status === 404) answer = await settings("_default");
-    if (answer.status !== 200 || JSON.parse(text(answer.bytes)).ttl) return "";
-    // The peers' Date has no fraction, so our clock supplies it if the two agree.
-    const now = Date.now() + (this.#ahead > -1000 && this.#ahead <= 0 ? 0 : this.#ahead);
-    return `${Math.min(Math.max(Date.parse(headers.get("Gossamer-Expires")) - now, TTL_MIN_MS), TTL_MAX_MS)}ms`;
   }
 
   /* --- requests */
@@ -399,16 +368,6 @@ function keyOf({ key, key_b64: code }) {
   } catch {
     return String.fromCharCode(...Array.from(bytesOf(code), (byte) => (byte < 0x80 ? byte : 0xdc00 + byte)));
   }
-}
-
-/* Returns the headers of a value that stay when `body` replaces it. The body may have a type of its own, and may not be
- * encoded, so Content-Encoding is not among them. */
-function keptHeaders(headers, body) {
-  const isKept = ([name, value]) =>
-    (name === "content-type" && !body.type && !(body instanceof FormData)) ||
-    (name === "cache-control" && value !== "no-store") ||
-    (name.startsWith("gossamer-meta-") && name !== CHANGE_ID.toLowerCase());
-  return headers.has("ETag") ? Object.fromEntries([...headers].filter(isKept)) : {};
 }
 
 /* Whether a listed or changed key has a value that get() returns. */

@@ -17,11 +17,9 @@ from __future__ import annotations
 import base64
 import contextlib
 import copy
-import datetime
 import email.utils
 import http.client
 import json
-import logging
 import os
 import random
 import selectors
@@ -48,7 +46,6 @@ ASK_S = 5.0  # for one peer, which gives up by itself after two
 LATE_S = 3.0  # a peer refuses a write that arrives later, so it cannot outlive ASK_S
 BYTES_PER_S = 256 * 1024  # both grow with the size of the value
 QUIET_S = 25.0  # a live watch sends a heartbeat every 10 seconds
-TTL_MIN_S, TTL_MAX_S = 1, 3650 * 86400
 AGAIN = (408, 429, 500, 502, 503, 504)
 MISSING = b"/problems/not-found"  # a 404 without this comes from another server or port
 ONCE_IF_STRONG = "Gossamer-Strong-Idempotency-Key"
@@ -156,7 +153,6 @@ class Store:
         if not self._token.isprintable():  # http.client would put the secret in its error message
             raise ValueError("the token must be a single line")
         self._ahead = 0.0  # seconds by which the peers' clock is ahead of ours
-        self._has_skipped = False
         self._pool = _Pool()
 
     def session(self, seen: str = "new") -> Store:
@@ -189,17 +185,10 @@ class Store:
         A concurrent write is kept as a sibling, which `merge` combines on the next read. Without
         `merge`, a key that has siblings raises Error. In a strong namespace, `update` is instead
         called again with the concurrent value.
-
-        The key keeps its stored headers. Without `ttl`, it also keeps its expiry, unless its
-        namespace has a TTL, which then starts again.
         """
         end, pause = time.monotonic() + self.patience, PAUSE_S
         while True:
             value, shown = self._read(key, must_merge=True)
-            stored = shown
-            if value is not None and "Gossamer-Siblings" in shown:  # those of the newest
-                stored = self._ask("GET", self._path(key), none=(404,))[1]
-            path = self._path(key, ttl=ttl or self._kept_ttl(stored))
             made = _bytes(update(value))
             context = shown["Gossamer-Context"]  # older peers have none for a key that is new
             fields = {"Gossamer-Context": context} if context else {"If-None-Match": "*"}
@@ -209,7 +198,7 @@ class Store:
                 fields["Idempotency-Key"] = str(uuid.uuid4())
             if made != value and "Gossamer-Revision" not in shown:
                 fields[CHANGE_ID] = uuid.uuid4().hex
-            fields.update(_kept_headers(stored))
+            path = self._path(key, ttl=ttl)
             if self._write("PUT", path, made, fields, (412,) if is_once else ())[0] != 412:
                 return made
             if time.monotonic() + pause > end:
@@ -236,7 +225,6 @@ class Store:
             page = json.loads(self._ask("GET", path)[2])
             for item in page["items"]:
                 if not _is_plain(item):
-                    self._note_skipped(item)
                     continue
                 key = _key(item)
                 value = _data(item) if item.get("siblings", 1) == 1 else None
@@ -406,29 +394,6 @@ class Store:
             raise Error(409, UNMERGED)
         return (live[0] if live else None), fields
 
-    def _kept_ttl(self, stored: http.client.HTTPMessage) -> str:
-        """Returns the TTL that keeps a value's expiry, or "" to leave it to the namespace."""
-        if "Gossamer-Expires" not in stored:
-            return ""
-        for name in (urllib.parse.quote(self.namespace, safe=""), "_default"):
-            status, _, body = self._ask("GET", f"/v1/namespaces/{name}", none=(403, 404))
-            if status != 404:
-                break
-        if status != 200 or json.loads(body)["ttl"]:
-            return ""
-        # The peers' Date has no fraction, so our clock supplies it if the two agree.
-        now = time.time() + (0 if -1 < self._ahead <= 0 else self._ahead)
-        end = datetime.datetime.fromisoformat(stored["Gossamer-Expires"].replace("Z", "+00:00"))
-        return f"{int(1000 * min(max(end.timestamp() - now, TTL_MIN_S), TTL_MAX_S))}ms"
-
-    def _note_skipped(self, item: dict[str, str]) -> None:
-        """Logs the first key that exists, but that items() and watch() cannot return."""
-        if not self._has_skipped and "type" in item and not _key(item).startswith("\0"):
-            self._has_skipped = True
-            logging.getLogger("gossamer").warning(
-                "gossamer: items() and watch() skip CRDTs, Redis collections and large files, "
-                "such as %r in %s", _key(item), self.namespace)
-
     def _all(self, prefix: str, known: set[str]) -> Iterator[tuple[str, bytes | None]]:
         """Yields what there is, then what is gone of what was known."""
         gone = set(known)
@@ -444,8 +409,6 @@ class Store:
                  known: set[str]) -> Iterator[tuple[str, bytes | None]]:
         """Yields what an event of a watch changes, if anything."""
         key = _key(change)
-        if not _is_plain(change):
-            self._note_skipped(change)
         if not _is_plain(change) and key in known:
             known.discard(key)
             yield key, None
@@ -644,14 +607,6 @@ def _key(item: dict[str, str]) -> str:
     """A key in a JSON document. Bytes that are no text become what names of files have for them."""
     code = item.get("key_b64")
     return base64.b64decode(code).decode(errors="surrogateescape") if code else item.get("key", "")
-
-
-def _kept_headers(stored: http.client.HTTPMessage) -> dict[str, str]:
-    """Returns the headers of a value that stay when it changes. The new value may not be encoded,
-    so Content-Encoding is not among them."""
-    return {name: text for name, text in stored.items() if "ETag" in stored and (
-        name.lower() == "content-type" or (name.lower() == "cache-control" and text != "no-store")
-        or (name.lower().startswith("gossamer-meta-") and name.lower() != CHANGE_ID.lower()))}
 
 
 def _is_plain(item: dict[str, str]) -> bool:
