@@ -32,8 +32,10 @@ static void run(const char *line)
     assert_non_null(file);
     said[fread(said, 1, sizeof said - 1, file)] = 0;
     fclose(file);
-    if (status != 0)
-        fail_msg("%s: %s", line, said);
+    if (status != 0) {
+        fprintf(stderr, "%s\n", said); /* cmocka cuts a long message off */
+        fail_msg("%s", line);
+    }
 }
 
 /* The third peer takes all requests, and also those of Redis and etcd. */
