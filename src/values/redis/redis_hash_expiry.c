@@ -9,6 +9,8 @@
 #include "redis_room.h"
 
 #define TIME_SIZE 8u
+#define REBUILD_MIN 1024u /* due fields */
+#define REBUILD_BYTES_MAX (16u << 20)
 
 /* The replies for one field. */
 enum { FIELD_ABSENT = -2, FIELD_PERSISTENT, FIELD_REFUSED, FIELD_CHANGED, FIELD_DELETED };
@@ -135,10 +137,21 @@ static void expiry_rebuild(struct redis_call *call, struct redis_parts *hash)
     }
 }
 
+/* Returns how many due fields are removed one by one before a rebuild is cheaper. A large hash is
+ * never rebuilt, because one operation would then read and write all of it. */
+static uint64_t expiry_removals_max(const struct redis_seq *fields)
+{
+    uint64_t bytes = 0;
+
+    array_each (const struct redis_box, box, fields->boxes, fields->box_count)
+        bytes += box->size;
+    return bytes > REBUILD_BYTES_MAX ? UINT64_MAX : REBUILD_MIN + fields->count / 64;
+}
+
 static void expiry_remove_due(struct redis_call *call, struct redis_parts *hash)
 {
     struct redis_seq *schedule = &hash->seqs[HASH_SCHEDULE];
-    uint64_t count = 0, few = hash->seqs[HASH_FIELDS].count / 64;
+    uint64_t count = 0, few = expiry_removals_max(&hash->seqs[HASH_FIELDS]);
     struct redis_at at = {0};
 
     for (; redis_seq_read(schedule, &at) && at.key.size >= TIME_SIZE &&
@@ -149,7 +162,7 @@ static void expiry_remove_due(struct redis_call *call, struct redis_parts *hash)
         if (count < few && redis_seq_drop(&hash->seqs[HASH_FIELDS], field))
             (void)redis_seq_drop(&hash->seqs[HASH_EXPIRIES], field);
     }
-    if (count > few) /* a removal costs much more than a copy */
+    if (count > few)
         expiry_rebuild(call, hash);
     at = (struct redis_at){0};
     redis_seq_remove_many(schedule, &at, count);

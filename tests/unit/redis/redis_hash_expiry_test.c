@@ -174,3 +174,21 @@ TEST(test_many_fields_expire_together)
         SAYS("hexists k f7919", ":0");
     }
 }
+
+TEST(test_one_due_field_does_not_fetch_the_others)
+{
+    char line[2048];
+    unsigned before;
+
+    call_new();
+    call_pages(1024);
+    for (unsigned i = 0; i < 50; i++) {
+        (void)snprintf(line, sizeof line, "hset k f%u %01500u", i, i);
+        SAYS(line, ":1");
+    }
+    SAYS("hsetex k px 10 fields 1 due v", ":1");
+    call_now += 10;
+    before = call_fetched;
+    SAYS("hlen k", ":50");
+    assert_true(call_fetched - before < 5);
+}
