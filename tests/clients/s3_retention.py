@@ -245,6 +245,7 @@ def test_a_restore_brings_the_locks_to_another_cluster(c):
     c.s3.put_object(Bucket="moved", Key="null", Body=BIG)
     c.s3.put_bucket_versioning(Bucket="moved", VersioningConfiguration={"Status": "Enabled"})
     c.api("/v1/kv/moved/foreign", "PUT", b"foreign")
+    c.tool("namespaces", "set", "moved", "history=forever")
     strong.put_object_lock_configuration(Bucket="moved",
                                          ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
     put(c, "moved", body=BIG)
@@ -263,6 +264,8 @@ def test_a_restore_brings_the_locks_to_another_cluster(c):
             found = new.get_object(**at)
             assert (found["ObjectLockRetainUntilDate"], found["Body"].read()) == (until, body)
             refused("AccessDenied", new.delete_object, **at)
+        unlocked = new.put_object(Bucket="moved", Key="new")["VersionId"]  # the operator's history
+        refused("AccessDenied", new.delete_object, Bucket="moved", Key="new", VersionId=unlocked)
 
 
 def test_a_backup_is_written_to_a_locked_bucket_of_another_cluster(c):

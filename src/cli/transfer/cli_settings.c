@@ -63,10 +63,12 @@ static void settings_keep(json_t *kept, const json_t *space)
 
     (void)json_object_del(own, "placement");
     if (json_object_size(own) > 0 || history)
-        json_array_append_new(kept, json_pack("{s:O, s:O, s:o*, s:O*, s:s*}", "namespace",
+        json_array_append_new(kept, json_pack("{s:O, s:O, s:o*, s:O*, s:O*, s:s*}", "namespace",
                                               json_object_get(space, "namespace"), "settings", own,
-                                              "history", history, "object_lock",
-                                              json_object_get(space, "object_lock"), "placement",
+                                              "history", history, "history_by_operator",
+                                              json_object_get(space, "history_by_operator"),
+                                              "object_lock", json_object_get(space, "object_lock"),
+                                              "placement",
                                               settings_are_together(space) ? "together" : NULL));
     json_decref(own);
 }
@@ -218,6 +220,9 @@ static int settings_set(const struct cli *cli, const json_t *space)
         json_object_del(own, "replicas");
         code = settings_send(cli, name, own, history, &reply);
     }
+    /* Setting a history that exists protects it from S3 keys, as it was before. */
+    if (code == CLI_DONE && history && cli_is_true(space, "history_by_operator"))
+        code = settings_send(cli, name, own, history, &reply);
     if (code == CLI_DONE && reply.status == 409) {
         (void)cli_problem(cli, &reply);
         code = cli_fail(CLI_FAILURE, NULL, "cannot apply settings to namespace %s", name);

@@ -258,6 +258,8 @@ static void space_put_history(json_t *object, const struct result_space *space)
         return;
     edge_json_put(object, "history_since", edge_json_time_or_null(space->since_ms));
     edge_json_put(object, "history_used_bytes", edge_json_number(space->history_used));
+    if (space->history_ms > HISTORY_FOREVER_MS) /* see space_keep_ms in node_settings.c */
+        edge_json_put(object, "history_by_operator", json_true());
     if (space->has_object_lock)
         edge_json_put(object, "object_lock", json_true());
 }
