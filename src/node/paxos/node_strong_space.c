@@ -8,6 +8,8 @@
 #include "quota/node_quota.h"
 #include "table.h"
 
+#define SETTING_SMALL 1024u /* bytes; a history keeps every value of a setting */
+
 /* The bytes of a value as clients see it: with its chunks, without the history of a table. */
 static uint64_t space_weight(const struct node *node, const struct crdt_value *value)
 {
@@ -93,8 +95,8 @@ enum status node_strong_admits(struct node *node, struct node_task *task,
 {
     const struct node_task *round = node_strong_round(node, task);
     bool adds_data = space_adds_data(node, before, after) && !space_is_exempt(&task->op);
-    /* A full bucket can still be made private, and get the rules that empty it. */
-    bool is_setting = file_key_is_setting(task->op.key);
+    /* A full bucket can still be made private, and get a few rules that empty it. */
+    bool is_setting = file_key_is_setting(task->op.key) && node_quota_data(after) <= SETTING_SMALL;
     bool is_retained = node_history_is_set(node, task->op.ns) && !node_op_is_purge(&task->op) &&
                        !is_setting && !crdt_object_is_dead(before, 0);
     enum status status = STATUS_OK;
