@@ -312,12 +312,12 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
               "peers that were removed as dead have returned and are handing over their data; keys "
               "that only they hold are missing until they finish",
               "wait until `gossamer members` shows them as active");
-    edge_warn(
-        warnings, c->dead > 0, "members-dead", "peers that hold data are dead",
-        is_parted
-            ? "they may be running on the other side of a network partition; check that first"
-            : "restart them, or repair the network if they are running; a peer that stays dead is "
-              "removed after cluster.forget_after, or when you run `gossamer forget`");
+    edge_warn(warnings, c->dead > 0, "members-dead", "peers that hold data are dead",
+              is_parted
+                  ? "they may be running on the other side of a network partition; check that first"
+                  : "restart them, or repair the network if they are running; `gossamer forget` "
+                    "removes a "
+                    "dead peer, and so does cluster.forget_after if enough machines remain");
     edge_warn(warnings, c->suspect > 0, "members-suspect", "peers are suspected to be dead",
               "wait a few seconds and check again");
     edge_warn_few(warnings, c);
