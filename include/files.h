@@ -256,7 +256,7 @@ struct file_write {
     const struct file_part *parts;
     uint32_t part_count;
     file_join *join; /* may be NULL */
-    file_edit *edit;
+    file_edit *edit; /* NULL: file_update only stores `version`, if the file has no stored id */
     void *edit_context;
     bool touches;                /* file_update and file_revert set the modification time */
     struct file_past past;       /* what file_revert copies */
@@ -422,8 +422,6 @@ struct file_versioning {
 
 /* file_versioning_start reads or sets the state. Enabling turns the history on, unless it is. */
 void file_versioning_start(struct file_versioning *versioning);
-/* file_version_resolve gives a value without a stored id the null id, or one from its revision. */
-void file_version_resolve(struct file_info *info, uint64_t versioned_ms);
 /* file_version_make returns the version of the next write or delete in that bucket. */
 struct file_version file_version_make(const struct file_versioning *versioning, uint64_t wall_ms,
                                       struct prng *prng);

@@ -242,25 +242,33 @@ def test_a_version_is_never_both_held_and_deleted(c):
 def test_a_restore_brings_the_locks_to_another_cluster(c):
     strong, until = c.client("strong", privileged=True), after(days=7)
     c.s3.create_bucket(Bucket="moved")
-    c.s3.put_object(Bucket="moved", Key="null", Body=BIG)
+    c.s3.put_object(Bucket="moved", Key="big", Body=BIG)
+    c.s3.put_object(Bucket="moved", Key="null", Body=b"old")
     c.s3.put_bucket_versioning(Bucket="moved", VersioningConfiguration={"Status": "Enabled"})
     c.api("/v1/kv/moved/foreign", "PUT", b"foreign")
+    for line in "COPY null copy", "DEL copy":  # a transaction reads the object
+        assert c.command(line, "moved") == b":1"
     c.tool("namespaces", "set", "moved", "history=forever")
     strong.put_object_lock_configuration(Bucket="moved",
                                          ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
     put(c, "moved", body=BIG)
-    before = c.s3.list_object_versions(Bucket="moved")["Versions"]
+
+    def listed():
+        return [row for row in c.s3.list_object_versions(Bucket="moved")["Versions"]
+                if row["Key"] != "copy"]
+
+    before = listed()
     objects = [{"Bucket": "moved", "Key": row["Key"], "VersionId": row["VersionId"]}
                for row in before]
     for at in objects:
         c.s3.put_object_retention(**at, Retention={"Mode": "COMPLIANCE", "RetainUntilDate": until})
-    assert c.s3.list_object_versions(Bucket="moved")["Versions"] == before
+    assert listed() == before
     c.tool("backup", str(c.folder / "moved.backup"))
     with second_cluster(c, "new") as (peer, _, new):
         assert b"not locked" in c.tool("restore", str(c.folder / "moved.backup"), "--key",
                                        "moved/k", port=peer.http).stderr
         c.tool("restore", str(c.folder / "moved.backup"), port=peer.http)
-        for at, body in zip(objects, (b"foreign", BIG, BIG), strict=True):
+        for at, body in zip(objects, (BIG, b"foreign", BIG, b"old"), strict=True):
             found = new.get_object(**at)
             assert (found["ObjectLockRetainUntilDate"], found["Body"].read()) == (until, body)
             refused("AccessDenied", new.delete_object, **at)
@@ -376,6 +384,8 @@ def test_a_bucket_over_its_quota_accepts_rules(c):
     c.tool("namespaces", "set", "brimful", "quota_bytes=1024")
     wait_until("the quota applies", lambda: not succeeds(
         c.s3.put_object, Bucket="brimful", Key=str(time.time()), Body=b"x"))
+    refused("QuotaExceeded", lambda: set_rules(c.s3, "brimful", *(
+        {"ID": str(i), "Expiration": {"Days": 9}} for i in range(20))))
     set_rules(c.s3, "brimful", {"Expiration": {"Days": 1}})
     wait_until("the rule has been applied", lambda: not keys(c, "brimful"))
 

@@ -252,7 +252,10 @@ static bool commit_update(struct file_write *write, const struct result_value *o
                           const struct manifest *content)
 {
     write->upload_value.size = 0;
-    write->edit(write->edit_context, content->attributes, &write->upload_value);
+    if (write->edit)
+        write->edit(write->edit_context, content->attributes, &write->upload_value);
+    else
+        file_keep(&write->upload_value, content->attributes);
     write->attributes = buffer_slice(&write->upload_value);
     if (!write->info.is_chunked && !file_is_inlined(write->attributes))
         return file_fail_with(&write->base, STATUS_TOO_LARGE);
@@ -278,7 +281,8 @@ static bool commit_found(struct flow *flow, const struct result *result)
     if (write->pinned != 0 && write->fenced == 0 &&
         flow->elapsed - write->fence_read > INSTANT_MS(FENCE_MS) / 2)
         return commit_fail(write, FILE_EXPIRED); /* a fence may have come and gone */
-    if (found == FILE_MISSING && write->kind == WRITE_UPDATE && write->version.has_id)
+    if (found == FILE_MISSING && write->kind == WRITE_UPDATE && write->edit &&
+        write->version.has_id)
         return commit_fail(write, FILE_NO_VERSION);
     if (found == FILE_WRONG_TYPE || (!old && (needs_file || write->condition.match.size > 0)))
         return commit_fail(write, found);
@@ -288,6 +292,10 @@ static bool commit_found(struct flow *flow, const struct result *result)
     if (write->kind != WRITE_UPDATE)
         return commit_write(write, old, content.extents);
     write->info = info;
+    if (!write->edit && info.version.has_id)
+        return file_finish(&write->base, FILE_OK);
+    if (!write->edit)
+        write->info.version = write->version;
     write->info.version.has_removed = false;
     if (write->base.versioned_ms != 0)
         file_version_resolve(&write->info, write->base.versioned_ms); /* it keeps its id */

@@ -161,6 +161,8 @@ struct slice file_list_skip(struct file_list *list, struct slice prefix);
 bool file_list_admits(struct file_list *list);
 
 /* --- file_history.c. A buffer of entries holds an array of struct file_entry, newest first. */
+/* file_version_resolve gives a value without a stored id the null id, or one from its revision. */
+void file_version_resolve(struct file_info *info, uint64_t versioned_ms);
 /* file_entry_of describes a value. One that cannot be a version gets `is_void`. */
 struct file_entry file_entry_of(const struct file_flow *flow, const struct result_value *value);
 /* file_history_read prepares the first OP_VERSIONS of the flow's file. file_history_take adds a

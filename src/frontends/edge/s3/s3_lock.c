@@ -125,36 +125,6 @@ bool s3_lock_describe(struct s3_request *request, s3_stage *then)
                : then(request);
 }
 
-static void lock_keep_attributes(void *context, struct slice attributes, struct buffer *out)
-{
-    (void)context;
-    s3_add(out, attributes);
-}
-
-static bool lock_pinned(struct s3_request *request)
-{
-    if (request->write.base.outcome != FILE_NO_VERSION)
-        (void)s3_succeeded(request, &request->write.base);
-    return false;
-}
-
-/* A lock belongs to a version id. An object that was written without one derives it from its
- * revision, which a restore changes. Such an object is therefore written again, with its id. */
-static bool lock_pin_version(struct s3_request *request)
-{
-    struct file_info derived = request->lock.read.info;
-
-    derived.version = (struct file_version){0};
-    file_version_resolve(&derived, request->versioning.base.versioned_ms);
-    if (memcmp(derived.version.id, request->lock.read.info.version.id, FILE_ID_SIZE) != 0)
-        return false;
-    s3_prepare(request, &request->write.base);
-    request->write.edit = lock_keep_attributes;
-    request->write.version = derived.version;
-    file_update(&request->write);
-    return s3_run(request, &request->write.base.flow, lock_pinned);
-}
-
 static bool lock_done(struct s3_request *request)
 {
     const struct file_retention *found = &request->lock.found;
@@ -164,10 +134,8 @@ static bool lock_done(struct s3_request *request)
 
     if (request->lock.read.is_marker && request->version.has_id)
         return s3_fail(request, S3_MethodNotAllowed, "this version is a delete marker");
-    if (!s3_succeeded(request, &request->lock.base))
+    if (!s3_succeeded(request, &request->lock.base) || request->method == EDGE_PUT)
         return false;
-    if (request->method == EDGE_PUT)
-        return lock_pin_version(request);
     if (is_hold ? found->hold == HOLD_UNSET : found->mode == RETENTION_NONE)
         return s3_fail(request, S3_NoSuchObjectLockConfiguration, "the version has no such lock");
     s3_xml_begin(out, is_hold ? "LegalHold" : "Retention");
@@ -186,6 +154,33 @@ bool s3_get_lock(struct s3_request *request)
     return lock_is_enabled(request) && lock_run(request, lock_done);
 }
 
+/* A version that is not the current one is in no backup, and needs no stored id. */
+static bool lock_id_stored(struct s3_request *request)
+{
+    enum file_outcome outcome = request->write.base.outcome;
+
+    return (outcome == FILE_PRECONDITION || outcome == FILE_MISSING ||
+            s3_succeeded(request, &request->write.base)) &&
+           lock_run(request, lock_done);
+}
+
+/* A lock belongs to a version id. An object that was written without one derives it from its
+ * revision, which a restore changes. Such an id begins with zeros, and is stored first. */
+static bool lock_version_found(struct s3_request *request)
+{
+    const struct file_read *read = &request->download.read;
+
+    if (read->base.outcome == FILE_FAILED)
+        return s3_succeeded(request, &read->base);
+    if (read->base.outcome != FILE_OK || bytes_load_u64(read->info.version.id) != 0)
+        return lock_run(request, lock_done);
+    s3_prepare(request, &request->write.base);
+    request->write.version = request->version.has_id ? request->version : read->info.version;
+    request->write.condition = (struct file_condition){.revision = read->info.revision};
+    file_update(&request->write);
+    return s3_run(request, &request->write.base.flow, lock_id_stored);
+}
+
 bool s3_put_retention(struct s3_request *request)
 {
     request->lock.action = LOCK_SET_RETENTION;
@@ -194,7 +189,7 @@ bool s3_put_retention(struct s3_request *request)
            s3_knows_time(request) &&
            lock_read_retention(request, s3_xml_word(request->xml, "Mode"),
                                s3_xml_word(request->xml, "RetainUntilDate"), S3_MalformedXML) &&
-           lock_run(request, lock_done);
+           s3_read_metadata(request, lock_version_found);
 }
 
 bool s3_put_hold(struct s3_request *request)
@@ -209,7 +204,7 @@ bool s3_put_hold(struct s3_request *request)
         return s3_fail(request, S3_MalformedXML, "the Status must be ON or OFF");
     if (lock->wanted.hold == HOLD_OFF && !request->access.is_privileged)
         return lock_needs_privilege(request);
-    return lock_run(request, lock_done);
+    return s3_read_metadata(request, lock_version_found);
 }
 
 /* --- the bucket */
