@@ -95,6 +95,7 @@ static void trips_start(struct sim *sim)
     ensure(front != NULL);
     sim->state = front;
     front->sim = sim;
+    front->ns = FRONT_NS;
     front->loop_us = front->think_us = 10;
     prng_init(&front->rng, sim->seed);
     front_net_open(front);
