@@ -20,6 +20,7 @@
 #define TLS_DIRECTORY CLI_ETC "/tls"
 #define CERTIFICATE TLS_DIRECTORY "/peer.pem"
 #define IDENTITY "/var/lib/gossamer/identity.key"
+#define KEYRING "/var/lib/gossamer/cluster.key" /* unlike the identity, only a member has it */
 #define UNITS "gossamerd.service", "gossamer-backup-agent.service"
 #define LETS_ENCRYPT "https://acme-v02.api.letsencrypt.org/directory"
 #define READY_WAIT_S 90
@@ -162,7 +163,7 @@ static bool setup_write_files(const struct cli *cli, const char *invite)
         !RUN("install", "-d", "-m", "755", "-o", "gossamer", "-g", "gossamer", TLS_DIRECTORY) ||
         (!setup_has(CLI_ADMIN_TOKEN) && !setup_write_token()))
         return false;
-    if (!setup_has(IDENTITY)) {
+    if (!setup_has(KEYRING)) {
         (void)unlink(CERTIFICATE);
         (void)unlink(CLI_CA);
     }
@@ -318,7 +319,7 @@ static bool setup_is_needed(const struct cli *cli)
         return false;
     local.addresses = CLI_ADDRESS_DEFAULT;
     return setup_has(SETTINGS)
-               ? !setup_has(CLI_CA) || !setup_has(IDENTITY)
+               ? !setup_has(CLI_CA) || !setup_has(KEYRING)
                : !setup_has(IDENTITY) &&
                      cli_ask(
                          &local,
