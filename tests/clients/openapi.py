@@ -244,6 +244,7 @@ def strong(call: Checker) -> None:
     call("POST /v1/rollback/kept", {"to": since, "dry_run": True})
     rollback = "/v1/jobs/" + call("POST /v1/rollback/kept", {"to": since})["id"]
     wait_until("the rollback has ended", lambda: call(f"GET {rollback}")["state"] != "running")
+    call("PUT /v1/namespaces/kept", {"history": "forever"})
     call("PUT /v1/namespaces/kept", {"history": "off"})
     call("PUT /v1/namespaces/grown", {"replicas": 2})
     call("PUT /v1/kv/grown/k", "v")
