@@ -78,11 +78,11 @@ static enum status parse_length(struct slice bytes, size_t *at, char mark, int64
         value = value * 10 + (uint8_t)(*next - '0');
     if (next - from > 1 + LENGTH_SIZE_MAX)
         return STATUS_BAD;
-    if (next < end && (*next != '\r' || next == first || (*first == '0' && next - from > 2)))
+    if (next < end && *next != '\r')
         return STATUS_BAD;
     if (end - next < 2)
         return STATUS_INCOMPLETE;
-    if (next[1] != '\n')
+    if (next[1] != '\n' || next == first || (*first == '0' && next - from > 2))
         return STATUS_BAD;
     *number = first - from > 1 ? -(int64_t)value : (int64_t)value;
     *at += (size_t)(next - from) + 2;
