@@ -148,7 +148,7 @@ struct crdt_order {
     uint64_t forgotten;                 /* the same for all other actors; 0: none */
     struct dot fence; /* lock of the last write that was made under one, and the latest token */
     struct dot lock;  /* the transaction that has the key: nobody else reads or changes it */
-    struct dot date;  /* a revision and when it was written, if its other timestamps are wrong */
+    struct dot date;  /* a revision and when it was written, where the ids may not show that */
     /* These are 0 unless the namespace has history (docs/internals/history.md#strong-keys). */
     uint64_t time;       /* from which this revision is current */
     uint64_t closed;     /* the next revision is later than this too */

@@ -274,6 +274,9 @@ void crdt_order_open(struct crdt_object *object, struct crdt_order *order)
     }
     object->values[0] = order_show(value, order);
     object->values[0].changed = order_changed(order);
+    /* A write that keeps the revision, such as a lock, replaces listed ids and must not move it. */
+    if (order->time == 0)
+        order->date = (struct dot){order->revision, object->values[0].changed};
     object->entries[0] =
         (struct crdt_entry){.actor = CRDT_SHOWN_ACTOR, .seen = order->revision, .value_count = 1};
     object->entry_count = object->value_count = 1;

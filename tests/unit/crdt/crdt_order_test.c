@@ -324,3 +324,20 @@ TEST(test_a_date_applies_to_one_revision)
     assert_int_equal(object.values[0].changed, BALLOT(900001));
     assert_int_equal(order.forgot_count, 0);
 }
+
+TEST(test_writes_that_keep_the_revision_keep_its_date)
+{
+    static uint8_t rooms[2][META_SIZE_MAX];
+    static struct crdt_object object;
+    struct crdt_order order = {.revision = BALLOT(1)};
+
+    crdt_order_note(&order, &(struct crdt_once){.id = {7, BALLOT(5)}, .revision = BALLOT(1)});
+    row(&object, &order, "value", BALLOT(1), rooms[0]);
+    for (uint64_t i = 1; i <= 2 * CRDT_ONCE_MAX; i++) {
+        crdt_order_open(&object, &order);
+        assert_int_equal(object.values[0].changed, BALLOT(5));
+        crdt_order_note(&order,
+                        &(struct crdt_once){.id = {7, BALLOT(5 + i)}, .revision = BALLOT(1 + i)});
+        crdt_order_close(&object, &order, BALLOT(1 + i), rooms[i % 2]);
+    }
+}
