@@ -213,12 +213,12 @@ bool resp_reaches(struct resp_call *call)
     const struct op *op = call->op;
     const struct token *token;
 
-    if (!call->resp->token)
-        return true; /* what its rights come from names no keys */
     if (op->kind == OP_PUBLISH && (op->publish.mode == PUBLISH_COMMITTED || call->resp->program))
         return true; /* it was authorized when the script ran, and the script is committed */
-    if (resp_scopes(call->conn, &token) == 0 && strcmp(call->command->name, "reset") != 0)
-        return resp_may_also(call, SCOPE_READ); /* the token ended while the command waited */
+    if (resp_scopes(call->conn, &token) == 0 && !auth_is_public(call))
+        return resp_may_also(call, SCOPE_READ); /* it lost its rights while the command waited */
+    if (!call->resp->token)
+        return true; /* only a token can be limited to some keys */
     if (op_is_update(op, UPDATE_PROGRAM))
         return true; /* it contains the token's prefix, which the sequencer enforces */
     /* Any client with a token needs the addresses of the peers to fail over.

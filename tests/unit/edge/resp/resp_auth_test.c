@@ -1,7 +1,7 @@
 /* resp_auth_test.c: tokens of Redis clients: the file's, the cluster's, their reach and their end.
  */
 #include "resp/resp.h"
-#include "resp_client.h"
+#include "resp_owner.h"
 
 #define ADMIN "0123456789abcdef0123456789abcdef"
 #define SECRET "gos_0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
@@ -86,6 +86,25 @@ TEST(test_a_token_for_some_keys_until_it_is_revoked)
     assert_false(redis_ask(&client, "GET a/1"));
     assert_memory_equal(client_take(&client), "-NOAUTH ", 8);
     client_close(&client);
+    tokens_delete(tokens);
+}
+
+TEST(test_the_first_token_stops_a_command_that_waits_without_one)
+{
+    struct token token = {.scopes = TOKEN_ADMIN, .hash = {9}};
+    struct tokens *tokens = tokens_new();
+    struct owner *owner = owner_open();
+
+    owner->client.edge->config.tokens = tokens;
+    assert_true(redis_ask(&owner->client, "BLPOP q 0"));
+    while (owner->client.op.wait_ms == 0)
+        assert_true(owner_answer(owner));
+    assert_int_equal(tokens_merge(tokens, &token), STATUS_OK);
+    owner_other(owner, "rpush q 7");
+    while (owner_answer(owner))
+        continue;
+    assert_memory_equal(client_take(&owner->client), "-NOAUTH ", 8);
+    owner_close(owner);
     tokens_delete(tokens);
 }
 
