@@ -88,6 +88,19 @@ static int guard_prepare(struct sql_guard *guard, const struct guarded *function
     return code;
 }
 
+/* printf returns NULL both for an overflow and for an empty result. With a longer format, only the
+ * overflow remains. Returns SQLITE_TOOBIG for an overflow, and otherwise SQLITE_DONE. */
+static int guard_check_overflow(sqlite3_stmt *call, sqlite3_value *format)
+{
+    bool has_result;
+
+    (void)sqlite3_reset(call);
+    (void)sqlite3_bind_text(call, 1, sqlite3_mprintf(" %s", sqlite3_value_text(format)), -1,
+                            sqlite3_free);
+    has_result = sqlite3_step(call) == SQLITE_ROW && sqlite3_column_type(call, 0) != SQLITE_NULL;
+    return has_result ? SQLITE_DONE : SQLITE_TOOBIG;
+}
+
 static void guard_call(sqlite3_context *context, int count, sqlite3_value **values)
 {
     struct sql_guard *guard = sqlite3_user_data(context);
@@ -114,15 +127,15 @@ static void guard_call(sqlite3_context *context, int count, sqlite3_value **valu
         code = sqlite3_bind_value(guard->statement, i + 1, values[i]);
     if (code == SQLITE_OK)
         code = sqlite3_step(guard->statement);
-    /* Quoting and wide characters can still make printf overflow, which it reports as NULL. */
+    /* Quoting and wide characters can still make printf overflow. */
     if (code == SQLITE_ROW && function->limit == &GUARD_FORMAT && size > SQL_VALUE_MAX / 8 &&
         sqlite3_column_type(guard->statement, 0) == SQLITE_NULL)
-        code = SQLITE_TOOBIG;
+        code = guard_check_overflow(guard->statement, values[0]);
     if (code == SQLITE_ROW)
         sqlite3_result_value(context, sqlite3_column_value(guard->statement, 0));
     else if (code == SQLITE_ERROR)
         sqlite3_result_error(context, sqlite3_errmsg(engine->unguarded), -1);
-    else
+    else if (code != SQLITE_DONE)
         sqlite3_result_error_code(context, code);
     (void)sqlite3_reset(guard->statement);
 }

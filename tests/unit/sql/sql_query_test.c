@@ -476,6 +476,7 @@ TEST(test_single_calls_are_bounded)
     expect_error("SELECT format('%%%d%.*c', 1, -2e9, 'a')", STATUS_TOO_LARGE, "in format", "");
     expect_error("SELECT printf('%.20000000g%.20000000g')", STATUS_TOO_LARGE, "in printf", "");
     expect_error("SELECT printf('%.9000000c', char(128512))", STATUS_TOO_LARGE, "32 MiB", "");
+    expect("SELECT printf('%9000000y'), printf('%.9000000s', '') = ''", "[[null,1]]");
     expect("SELECT printf('%*d%% 99999999', 11, 2e9), printf('%.1f%', 1), printf(), printf(NULL)",
            "[[' 2000000000% 99999999','1.0%',null,null]]");
     expect("SELECT length(json_set('{}', '$' || replace(hex(zeroblob(5e5)), '00', '.a'), 1))",
