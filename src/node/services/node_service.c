@@ -81,8 +81,8 @@ static void service_spread(struct node *node, const struct message *message, uns
     }
 }
 
-/* The catalog cannot order two changes with the same timestamp. Peers that react to one event would
- * often issue the same one, above all while the HLC is ahead and only counts. */
+/* Anti-entropy cannot tell two changes with the same timestamp apart. Peers that react to one event
+ * would often issue the same one, above all while the HLC is ahead and only counts. */
 uint64_t node_services_stamp(struct node *node, uint64_t above)
 {
     uint64_t stamp = crdt_clock_next(&node->clock, node->wall_ms, above);

@@ -214,13 +214,24 @@ static bool is_mark(uint64_t home, struct slice id)
     return home == ROUTE_HOME && slice_equal(id, slice_text(MARK_ID));
 }
 
-/* What holds of two tellings of one instance: the later registration, and the later marks. */
+/* Returns whether a registration replaces the known one. Two peers can issue the same timestamp:
+ * then a deregistration wins, or else the greater record. */
+static bool told_replaces(const struct catalog_instance *known, const struct message_service *told)
+{
+    if (told->stamp != known->stamp)
+        return told->stamp > known->stamp;
+    if ((told->flags ^ known->flags) & SERVICE_GONE)
+        return told->flags & SERVICE_GONE;
+    return slice_compare(told->record, known->record) > 0;
+}
+
+/* Merges two reports of one instance: the later registration, and the later marks. */
 static struct message_service told_merge(const struct catalog_instance *known,
                                          const struct message_service *told)
 {
     struct message_service merged = *told;
 
-    if (told->stamp <= known->stamp) {
+    if (!told_replaces(known, told)) {
         merged.stamp = known->stamp;
         merged.record = known->record;
         merged.flags = (uint8_t)((known->flags & SERVICE_GONE) | (told->flags & ~SERVICE_GONE));
@@ -286,7 +297,7 @@ enum status catalog_take(struct catalog *catalog, const struct message_service *
     if (!catalog_is_local(catalog, told->home) &&
         !(slice_equal(told->id, slice_text(CATALOG_NODE_ID)) && service.address.size > 0))
         return STATUS_UNSUPPORTED;
-    if (known ? told->stamp <= known->shown.stamp && told->marked <= known->shown.marked
+    if (known ? !told_replaces(&known->shown, told) && told->marked <= known->shown.marked
               : is_gone && told->stamp <= catalog->forgotten)
         return STATUS_STALE;
     if (!is_gone && (!known || known->shown.flags & SERVICE_GONE) && is_full)

@@ -33,6 +33,22 @@ TEST(test_the_later_stamp_holds)
     catalog_delete(catalog);
 }
 
+TEST(test_equal_stamps_give_the_same_result_in_any_order)
+{
+    for (unsigned first = 0; first < 2; first++) {
+        struct catalog *catalog = catalog_new();
+        struct told told[] = {told_service(1, "a", "web", 10), told_service(1, "a", "www", 10)};
+
+        assert_int_equal(told_to(catalog, &told[first]), STATUS_OK);
+        assert_int_equal(told_to(catalog, &told[!first]), first ? STATUS_STALE : STATUS_OK);
+        assert_true(slice_equal(catalog_at(catalog, 0)->service.name, slice_text("www")));
+        told[0].service.flags = SERVICE_GONE;
+        assert_int_equal(told_to(catalog, &told[0]), STATUS_OK);
+        assert_int_equal(told_to(catalog, &told[1]), STATUS_STALE);
+        catalog_delete(catalog);
+    }
+}
+
 static void count_drop(void *context, const struct catalog_instance *instance)
 {
     assert_true(instance->flags & SERVICE_GONE);
