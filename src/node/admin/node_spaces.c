@@ -148,7 +148,28 @@ static uint32_t spaces_read(struct node *node, const struct node_task *task, boo
     return count;
 }
 
-/* Makes one row of those of the same name; one with settings comes with what holds. */
+/* Returns the report that a majority of a namespace's replicas share, or NULL. `rows` are all
+ * reports about it. A replica that holds nothing sends none. */
+static const struct result_space *spaces_majority(const struct result_space *rows, uint32_t count,
+                                                  uint32_t replicas)
+{
+    static const struct result_space empty;
+    uint32_t holders = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t same = 0;
+
+        for (uint32_t k = 0; k < count; k++)
+            same += rows[k].keys == rows[i].keys && rows[k].expiring == rows[i].expiring &&
+                    rows[k].volatile_keys == rows[i].volatile_keys;
+        if (rows[i].keys > 0 && same > replicas / 2)
+            return &rows[i];
+        holders += rows[i].keys > 0;
+    }
+    return 2 * holders < replicas ? &empty : NULL;
+}
+
+/* Merges rows of the same name by adding their sizes. The settings are kept. */
 static uint32_t spaces_merge(struct result_space *rows, uint32_t count)
 {
     uint32_t last = 0;
@@ -165,6 +186,7 @@ static uint32_t spaces_merge(struct result_space *rows, uint32_t count)
         sum.expiring = rows[last].expiring + rows[i].expiring;
         sum.ttl_total_s = rows[last].ttl_total_s + rows[i].ttl_total_s;
         sum.volatile_keys = rows[last].volatile_keys + rows[i].volatile_keys;
+        sum.is_estimate = rows[last].is_estimate || rows[i].is_estimate;
         rows[last] = sum;
     }
     return count ? last + 1 : 0;
@@ -209,36 +231,61 @@ static uint64_t spaces_extrapolate(const struct node_task *task)
     return factor;
 }
 
+/* Replaces the reports about one namespace by a row that counts each key once. In a `together`
+ * namespace, the barrier has brought a majority up to date, so a lagging replica is outvoted. */
+static struct result_space spaces_reduce(struct node *node, const struct node_task *task,
+                                         struct result_space *rows, uint32_t count, bool is_whole)
+{
+    uint32_t replicas = node_spaces_replicas(node, rows->name);
+    uint64_t factor = spaces_extrapolate(task);
+    const struct result_space *agreed = is_whole && node_space_is_together(node, rows->name)
+                                            ? spaces_majority(rows, count, replicas)
+                                            : NULL;
+    struct result_space exact = agreed ? *agreed : *rows, row;
+
+    (void)spaces_merge(rows, count);
+    row = *rows;
+    row.is_estimate = agreed
+                          ? task->barrier.reach == 0
+                          : !is_whole || row.keys % replicas != 0 || row.expiring % replicas != 0;
+#define ONCE(field) (agreed ? exact.field : factor * node_spaces_once(node, row.field, replicas))
+    row.keys = ONCE(keys);
+    row.bytes = ONCE(bytes);
+    row.expiring = ONCE(expiring);
+    row.volatile_keys = ONCE(volatile_keys);
+    row.ttl_total_s = ONCE(ttl_total_s);
+#undef ONCE
+    return row;
+}
+
 /* Merges all reports with the rows that the result already has. */
 static struct result_space *spaces_collect(struct node *node, const struct node_task *task,
                                            struct result *result)
 {
-    uint32_t count = result->spaces.count + spaces_read(node, task, false, NULL, result);
-    uint32_t others = spaces_read(node, task, true, NULL, result);
-    struct result_space *rows = effects_alloc(node->fx, (count + others + 1) * sizeof(*rows));
-    uint64_t factor = spaces_extrapolate(task);
+    uint32_t reports = result->spaces.count + spaces_read(node, task, false, NULL, result);
+    uint32_t others = spaces_read(node, task, true, NULL, result), count = 0;
+    struct result_space *rows = effects_alloc(node->fx, (reports + others + 1) * sizeof(*rows));
+    bool is_whole;
 
     if (result->spaces.count > 0)
         memcpy(rows, result->spaces.items, result->spaces.count * sizeof(*rows));
     (void)spaces_read(node, task, false, rows + result->spaces.count, result);
-    qsort(rows, count, sizeof(*rows), spaces_order);
-    count = spaces_merge(rows, count);
+    qsort(rows, reports, sizeof(*rows), spaces_order);
     node_copies_follow(node);
-    for (uint32_t i = 0; i < count; i++) {
-        uint32_t replicas = node_spaces_replicas(node, rows[i].name);
-
-        rows[i].keys = factor * node_spaces_once(node, rows[i].keys, replicas);
-        rows[i].bytes = factor * node_spaces_once(node, rows[i].bytes, replicas);
-        rows[i].expiring = factor * node_spaces_once(node, rows[i].expiring, replicas);
-        rows[i].volatile_keys = factor * node_spaces_once(node, rows[i].volatile_keys, replicas);
-        rows[i].ttl_total_s = factor * node_spaces_once(node, rows[i].ttl_total_s, replicas);
+    result->spaces.is_counting |= spaces_extrapolate(task) > 1;
+    is_whole = !result->spaces.is_counting &&
+               BROADCAST(task)->open + BROADCAST(task)->silent == 0 &&
+               node->state.copies->copies == node->state.copies->wanted;
+    for (uint32_t first = 0, end = 0; first < reports; first = end) {
+        while (end < reports && slice_equal(rows[end].name, rows[first].name))
+            end++;
+        rows[count++] = spaces_reduce(node, task, rows + first, end - first, is_whole);
     }
     if (others > 0) {
         count += spaces_read(node, task, true, rows + count, result);
         qsort(rows, count, sizeof(*rows), spaces_order);
         count = spaces_merge(rows, count);
     }
-    result->spaces.is_counting |= factor > 1;
     result->spaces.items = rows;
     result->spaces.count = count;
     return rows;

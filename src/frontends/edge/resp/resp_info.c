@@ -366,11 +366,14 @@ static struct slice info_database(const struct resp_call *call, struct slice ns)
 static void info_keyspace(struct edge_out *out, const struct resp_call *call,
                           const struct result *result)
 {
+    bool is_estimate = false;
+
     EDGE_PUT(out, "# Keyspace\r\n");
     array_each (const struct result_space, space, result->spaces.items, result->spaces.count) {
         struct slice database = info_database(call, space->name);
         uint64_t count = space->expiring;
 
+        is_estimate |= database.size > 0 && space->is_estimate;
         if (database.size == 0 || space->keys == 0)
             continue;
         EDGE_PUT(out, "db");
@@ -390,6 +393,8 @@ static void info_keyspace(struct edge_out *out, const struct resp_call *call,
     }
     if (result->spaces.is_partial)
         EDGE_PUT(out, "# Incomplete because of too many namespaces; use DBSIZE\r\n");
+    else if (is_estimate)
+        EDGE_PUT(out, "# Estimated because replicas differ; use DBSIZE\r\n");
 }
 
 RESP_RENDER(resp_info)

@@ -25,15 +25,15 @@ TEST(test_sections)
 
 TEST(test_keys)
 {
-    const struct result_space spaces[] = {{.name = slice_text("db0"), .keys = 1},
-                                          {.name = slice_text("db12"), .keys = 2},
-                                          {.name = slice_text("dbx"), .keys = 3},
-                                          {.name = slice_text("default"),
-                                           .keys = 4,
-                                           .expiring = 2,
-                                           .ttl_total_s = 5,
-                                           .volatile_keys = 1},
-                                          {.name = slice_text("db3")}};
+    struct result_space spaces[] = {{.name = slice_text("db0"), .keys = 1},
+                                    {.name = slice_text("db12"), .keys = 2},
+                                    {.name = slice_text("dbx"), .keys = 3},
+                                    {.name = slice_text("default"),
+                                     .keys = 4,
+                                     .expiring = 2,
+                                     .ttl_total_s = 5,
+                                     .volatile_keys = 1},
+                                    {.name = slice_text("db3")}};
     struct client client;
 
     redis_open(&client);
@@ -44,6 +44,11 @@ TEST(test_keys)
                 &(struct result){.kind = OP_SPACE_LIST, .spaces.count = 5, .spaces.items = spaces});
     redis_hears(&client, "$107\r\n# Keyspace\r\ndb12:keys=2,expires=0,avg_ttl=0\r\n"
                          "db0:keys=4,expires=2,avg_ttl=2500,keys_with_volatile_items=1\r\n\r\n");
+    assert_true(redis_ask(&client, "INFO keyspace"));
+    spaces[1].is_estimate = true;
+    redis_reply(&client,
+                &(struct result){.kind = OP_SPACE_LIST, .spaces.count = 5, .spaces.items = spaces});
+    assert_has(client_take(&client), "\r\n# Estimated because replicas differ; use DBSIZE\r\n");
     client_close(&client);
 }
 

@@ -1,5 +1,5 @@
 /* node_spaces_test.c: all namespaces are seen through every peer, each key once. */
-#include "net.h"
+#include "log/log_net.h"
 
 static const struct op sizes = {.kind = OP_SPACE_LIST, .space.with_sizes = true};
 
@@ -41,6 +41,7 @@ TEST(test_every_peer_tells_all_namespaces)
         assert_false(reply->is_counting);
         assert_string_equal(reply->spaces[0].name, "a");
         assert_int_equal(reply->spaces[0].keys, 20);
+        assert_false(reply->spaces[0].is_estimate);
         assert_int_equal(reply->spaces[0].set, 0);
         assert_string_equal(reply->spaces[1].name, "b");
         assert_int_equal(reply->spaces[1].keys, 0);
@@ -64,6 +65,39 @@ TEST(test_copies_that_are_away_are_reckoned)
     reply = net_do(net, 1, &sizes);
     assert_int_equal(reply->space_count, 3);
     assert_in_range(reply->spaces[0].keys, 15, 25);
+    assert_true(reply->spaces[0].is_estimate);
     assert_in_range(reply->spaces[2].keys, 7, 13);
     net_delete(net);
+}
+
+TEST(test_a_lagging_replica_makes_the_count_an_estimate)
+{
+    struct net *net = net_formed(3, 3);
+
+    put(net, 0, "a", 0);
+    net_run(net, 100);
+    net->peers[2].is_held = true;
+    put(net, 0, "a", 1);
+    assert_true(net_do(net, 0, &sizes)->spaces[0].is_estimate);
+    net_delete(net);
+}
+
+TEST(test_a_lagging_replica_of_a_together_namespace_is_outvoted)
+{
+    struct log_net log = log_net(5);
+    struct op delete = net_op(OP_DELETE, "k", NULL);
+    const struct net_reply *reply;
+
+    log_increment(log.net, 0, 0);
+    log_barrier(log.net, 0);
+    net_run(log.net, 200);
+    log.net->peers[log.owners[2]].is_held = true;
+    delete.ns = slice_text(LOCKS);
+    assert_int_equal(net_do(log.net, log.owners[0], &delete)->status, STATUS_OK);
+    reply = net_do(log.net, log.owners[0], &sizes);
+    assert_int_equal(reply->spaces[0].keys, 0);
+    assert_false(reply->spaces[0].is_estimate);
+    log_increment(log.net, log.owners[0], 29);
+    assert_int_equal(net_do(log.net, log.owners[0], &sizes)->spaces[0].keys, 30);
+    net_delete(log.net);
 }
