@@ -545,7 +545,8 @@ static bool head_is_plain(struct slice input)
     }
     return !memchr(input.data, 0, input.size) && !fuzz_find(input, "\r") &&
            !fuzz_find(input, "X-Amz-") && !fuzz_find(input, "-sha256") &&
-           !fuzz_find(input, "uthorization") && !fuzz_find(input, "ontent-Length");
+           !fuzz_find(input, "uthorization") && !fuzz_find(input, "AWSAccessKeyId") &&
+           !fuzz_find(input, "ontent-Length");
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
