@@ -118,7 +118,7 @@ static const char *public_add(struct public_policy *policy)
 
     (void)public_remove(statements, statement);
     (void)json_array_append(statements, statement);
-    return "anyone can now read these objects, but not list them";
+    return "anyone can now read all objects whose names start like this, but not list them";
 }
 
 static const char *public_end(struct public_policy *policy)

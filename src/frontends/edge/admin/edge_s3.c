@@ -50,7 +50,7 @@ static bool key_read_buckets(struct edge_call *call, json_t *key)
     if (all && (json_array_size(all) < 1 || json_array_size(all) > S3_KEY_BUCKETS_MAX ||
                 (one && !json_equal(one, json_array_get(all, 0)))))
         return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
-                           "`buckets` must list 1 to 16 names, and excludes another `bucket`");
+                           "a key can have 1 to 16 `buckets`, and `bucket` must be the first");
     json_array_foreach (all, at, name)
         if (!edge_ns_check(call->fault, edge_json_slice(name)))
             return false;
