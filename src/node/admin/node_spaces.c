@@ -232,7 +232,8 @@ static uint64_t spaces_extrapolate(const struct node_task *task)
 }
 
 /* Replaces the reports about one namespace by a row that counts each key once. In a `together`
- * namespace, the barrier has brought a majority up to date, so a lagging replica is outvoted. */
+ * namespace, the barrier has brought a majority up to date, so a lagging replica is outvoted.
+ * Elsewhere, each replica may lack other keys, and even equal reports prove nothing. */
 static struct result_space spaces_reduce(struct node *node, const struct node_task *task,
                                          struct result_space *rows, uint32_t count, bool is_whole)
 {
@@ -245,9 +246,7 @@ static struct result_space spaces_reduce(struct node *node, const struct node_ta
 
     (void)spaces_merge(rows, count);
     row = *rows;
-    row.is_estimate = agreed
-                          ? task->barrier.reach == 0
-                          : !is_whole || row.keys % replicas != 0 || row.expiring % replicas != 0;
+    row.is_estimate = !agreed || task->barrier.reach == 0;
 #define ONCE(field) (agreed ? exact.field : factor * node_spaces_once(node, row.field, replicas))
     row.keys = ONCE(keys);
     row.bytes = ONCE(bytes);

@@ -394,7 +394,7 @@ static void info_keyspace(struct edge_out *out, const struct resp_call *call,
     if (result->spaces.is_partial)
         EDGE_PUT(out, "# Incomplete because of too many namespaces; use DBSIZE\r\n");
     else if (is_estimate)
-        EDGE_PUT(out, "# Estimated because replicas differ; use DBSIZE\r\n");
+        EDGE_PUT(out, "# Estimated; DBSIZE is exact\r\n");
 }
 
 RESP_RENDER(resp_info)

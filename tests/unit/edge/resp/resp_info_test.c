@@ -48,7 +48,7 @@ TEST(test_keys)
     spaces[1].is_estimate = true;
     redis_reply(&client,
                 &(struct result){.kind = OP_SPACE_LIST, .spaces.count = 5, .spaces.items = spaces});
-    assert_has(client_take(&client), "\r\n# Estimated because replicas differ; use DBSIZE\r\n");
+    assert_has(client_take(&client), "\r\n# Estimated; DBSIZE is exact\r\n");
     client_close(&client);
 }
 
