@@ -211,12 +211,25 @@ static bool mentions_other_case(const char *text)
     return false;
 }
 
+/* SQLite drops the operand of `IN ()` while parsing. If that has a min or max, another one decides
+ * the row of a bare column, which is unspecified in a statement with two of them. */
+static bool may_drop_an_extremum(const char *text)
+{
+    for (const char *at = text; (at = strcasestr(at, "in")); at++) {
+        const char *open = at + 2 + strspn(at + 2, " \t\n");
+
+        if (*open == '(' && open[1 + strspn(open + 1, " \t\n")] == ')')
+            return mentions(text, "min|max");
+    }
+    return false;
+}
+
 static void fuzz_compare(const char *statement, sqlite3_stmt *query, bool is_ordered)
 {
     static struct rows ours, theirs;
     bool is_answered;
 
-    if (mentions_other_case(statement))
+    if (mentions_other_case(statement) || may_drop_an_extremum(statement))
         return;
     if (!reference_run(query, is_ordered, &theirs)) {
         /* Our own parsers must see the paths and documents that SQLite refuses, too. */
