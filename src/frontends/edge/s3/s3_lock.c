@@ -271,15 +271,29 @@ bool s3_default_accept(struct s3_request *request)
            s3_xml_has_only(request, period, "Mode Days Years");
 }
 
+static bool lock_default_compare(struct s3_request *request)
+{
+    struct slice compiled = s3_slice(&request->setting);
+    struct file_retention wanted = file_retention_take(s3_slice(&request->attributes)), before;
+
+    (void)s3_split(&compiled, 0);
+    before = file_retention_take(compiled);
+    return wanted.mode < before.mode || wanted.until_ms < before.until_ms
+               ? lock_needs_privilege(request)
+               : s3_put_setting(request);
+}
+
 bool s3_put_default(struct s3_request *request)
 {
     if (!s3_xml_read(request, "ObjectLockConfiguration") || !s3_default_accept(request))
         return false;
     if (request->versioning.state != VERSIONING_ENABLED)
         return s3_fail(request, S3_InvalidBucketState, "Object Lock needs versioning; enable it");
+    if (request->access.is_privileged)
+        return s3_lock_enable(request, s3_put_setting);
     /* The lock would freeze any data of other APIs in this namespace for good. */
-    return s3_is_locked(request) || request->access.is_privileged
-               ? s3_lock_enable(request, s3_put_setting)
+    return s3_is_locked(request)
+               ? s3_setting_read(request, FILE_RETENTION_KEY, lock_default_compare)
                : lock_needs_privilege(request);
 }
 
