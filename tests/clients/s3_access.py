@@ -269,10 +269,11 @@ def test_a_history_is_the_operators_once_the_operator_has_set_it(c):
 
 
 def test_health_checks_need_no_signature(c):
-    paths = ["livez", "readyz", "minio/health/live", "minio/health/ready"]
-    assert [fetch(url(c, path))[0] for path in paths] == [200] * 4
+    paths = ["livez", "readyz", "minio/health/live", "minio/health/ready",
+             "readyz?exclude=draining", "readyz?exclude=quorum"]
+    assert [fetch(url(c, path))[0] for path in paths] == [200] * 6
     c.api("/v1/self/drain", "POST", peer=1)
-    assert [fetch(url(c, path))[0] for path in paths] == [200, 503] * 2
+    assert [fetch(url(c, path))[0] for path in paths] == [200, 503] * 3
     c.api("/v1/self/drain", "DELETE", peer=1)
     assert send(c, "GET", "readyz")[0] == 404
 

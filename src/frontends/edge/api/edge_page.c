@@ -160,14 +160,23 @@ static void edge_ready_look(const struct result_cluster *c, const struct edge_co
 }
 
 /* Returns the first required check that fails and is not excluded, or NULL. */
-static const struct ready_check *edge_ready_fails(const struct http_slot *slot,
+static const struct ready_check *edge_ready_fails(struct slice excluded,
                                                   const struct ready_check checks[READY_CHECKS])
 {
     for (unsigned i = 0; i < READY_CHECKS; i++)
         if (!checks[i].is_good && checks[i].is_required &&
-            !slice_equal(slot->filter, slice_text(checks[i].name)))
+            !slice_equal(excluded, slice_text(checks[i].name)))
             return &checks[i];
     return NULL;
+}
+
+bool edge_is_ready(const struct edge *edge, const struct result *result, struct slice excluded)
+{
+    struct ready_check checks[READY_CHECKS];
+
+    edge_ready_look(result->view.cluster, &edge->config, checks);
+    return !edge_ready_fails(excluded, checks) &&
+           (result->status == STATUS_OK || excluded.size > 0);
 }
 
 static void edge_ready_refuse(struct edge_answer *answer, const struct result *result,
@@ -192,16 +201,13 @@ static void edge_ready_refuse(struct edge_answer *answer, const struct result *r
 void edge_ready_reply(struct edge_answer *answer, const struct result *result)
 {
     struct ready_check checks[READY_CHECKS];
-    const struct ready_check *failed;
     struct edge_scratch text;
-    bool is_ready;
+    bool is_ready = edge_is_ready(answer->edge, result, answer->slot->filter);
 
     edge_ready_look(result->view.cluster, &answer->edge->config, checks);
-    failed = edge_ready_fails(answer->slot, checks);
-    is_ready = !failed && (result->status == STATUS_OK || answer->slot->filter.size > 0);
     answer->is_expected = true;
     if (!is_ready && !answer->slot->is_verbose) {
-        edge_ready_refuse(answer, result, failed);
+        edge_ready_refuse(answer, result, edge_ready_fails(answer->slot->filter, checks));
         return;
     }
     (void)edge_scratch_open(&text, 512, 4096);

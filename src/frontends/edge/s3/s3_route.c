@@ -279,8 +279,11 @@ static bool route_read_signature(struct s3_request *request, struct slice method
 
 static bool route_readiness_known(struct flow *flow, const struct result *result)
 {
-    return result->status != STATUS_OK &&
-           s3_fail((struct s3_request *)flow, S3_ServiceUnavailable, "the peer is not ready");
+    struct s3_request *request = (struct s3_request *)flow;
+
+    return (!result->view.cluster ||
+            !edge_is_ready(request->edge, result, s3_get(&request->params, "exclude"))) &&
+           s3_fail(request, S3_ServiceUnavailable, "the peer is not ready");
 }
 
 static bool route_check_readiness(struct s3_request *request)
@@ -294,7 +297,8 @@ static bool route_is_health_check(struct s3_request *request, struct slice path)
     static const struct s3_operation live = {.start = s3_done, .reply = s3_reply_ok},
                                      ready = {.start = route_check_readiness, .reply = s3_reply_ok};
 
-    if (!(request->method & GET_HEAD) || request->params.count > 0 ||
+    if (!(request->method & GET_HEAD) ||
+        request->params.count > (s3_find(&request->params, "exclude") != NULL) ||
         s3_find(&request->headers, "authorization") || route_host_bucket(request).size > 0)
         return false;
     if (edge_words_have("/livez /minio/health/live", path))
