@@ -875,7 +875,7 @@ struct result_space {
     uint8_t replicas_next; /* the replication factor to which it is changing; 0: none */
     bool has_object_lock;
     bool is_counting; /* `used` is too low, because no total has arrived yet */
-    bool is_estimate; /* `keys` is an average of the replicas, which may be lagging */
+    bool is_exact;    /* otherwise `keys` is an average of the replicas, which may be lagging */
 };
 
 struct result_backup {

@@ -186,7 +186,6 @@ static uint32_t spaces_merge(struct result_space *rows, uint32_t count)
         sum.expiring = rows[last].expiring + rows[i].expiring;
         sum.ttl_total_s = rows[last].ttl_total_s + rows[i].ttl_total_s;
         sum.volatile_keys = rows[last].volatile_keys + rows[i].volatile_keys;
-        sum.is_estimate = rows[last].is_estimate || rows[i].is_estimate;
         rows[last] = sum;
     }
     return count ? last + 1 : 0;
@@ -246,7 +245,7 @@ static struct result_space spaces_reduce(struct node *node, const struct node_ta
 
     (void)spaces_merge(rows, count);
     row = *rows;
-    row.is_estimate = !agreed || task->barrier.reach == 0;
+    row.is_exact = agreed && task->barrier.reach > 0;
 #define ONCE(field) (agreed ? exact.field : factor * node_spaces_once(node, row.field, replicas))
     row.keys = ONCE(keys);
     row.bytes = ONCE(bytes);
@@ -272,7 +271,7 @@ static struct result_space *spaces_collect(struct node *node, const struct node_
     qsort(rows, reports, sizeof(*rows), spaces_order);
     node_copies_follow(node);
     result->spaces.is_counting |= spaces_extrapolate(task) > 1;
-    is_whole = !result->spaces.is_counting &&
+    is_whole = node_cell_depth(node) == 0 && !result->spaces.is_counting &&
                BROADCAST(task)->open + BROADCAST(task)->silent == 0 &&
                node->state.copies->copies == node->state.copies->wanted;
     for (uint32_t first = 0, end = 0; first < reports; first = end) {

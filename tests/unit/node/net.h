@@ -126,7 +126,7 @@ struct net_reply {
         char name[16];
         uint64_t keys, bytes;
         uint8_t set;
-        bool is_estimate;
+        bool is_exact;
     } spaces[8];
     struct net_picture picture;
     uint32_t space_count, silent;

@@ -63,7 +63,7 @@ NET_MAYBE void net_reply_shared(struct net_reply *reply, const struct result *re
         (void)snprintf(reply->spaces[i].name, sizeof(reply->spaces[i].name), "%.*s",
                        (int)space->name.size, (const char *)space->name.data);
         reply->spaces[i].keys = space->keys;
-        reply->spaces[i].is_estimate = space->is_estimate;
+        reply->spaces[i].is_exact = space->is_exact;
         reply->spaces[i].bytes = space->bytes;
         reply->spaces[i].set = space->own.set;
     }

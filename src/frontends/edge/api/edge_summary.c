@@ -316,8 +316,8 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
               is_parted
                   ? "they may be running on the other side of a network partition; check that first"
                   : "restart them, or repair the network if they are running; `gossamer forget` "
-                    "removes a "
-                    "dead peer, and so does cluster.forget_after if enough machines remain");
+                    "removes a dead peer, and so does cluster.forget_after if enough machines "
+                    "remain");
     edge_warn(warnings, c->suspect > 0, "members-suspect", "peers are suspected to be dead",
               "wait a few seconds and check again");
     edge_warn_few(warnings, c);

@@ -373,7 +373,7 @@ static void info_keyspace(struct edge_out *out, const struct resp_call *call,
         struct slice database = info_database(call, space->name);
         uint64_t count = space->expiring;
 
-        is_estimate |= database.size > 0 && space->is_estimate;
+        is_estimate |= database.size > 0 && !space->is_exact;
         if (database.size == 0 || space->keys == 0)
             continue;
         EDGE_PUT(out, "db");

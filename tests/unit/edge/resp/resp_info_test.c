@@ -36,6 +36,8 @@ TEST(test_keys)
                                     {.name = slice_text("db3")}};
     struct client client;
 
+    for (size_t i = 0; i < 5; i++)
+        spaces[i].is_exact = i != 2;
     redis_open(&client);
     assert_true(redis_ask(&client, "INFO keyspace"));
     assert_int_equal(client.op.kind, OP_SPACE_LIST);
@@ -45,7 +47,7 @@ TEST(test_keys)
     redis_hears(&client, "$107\r\n# Keyspace\r\ndb12:keys=2,expires=0,avg_ttl=0\r\n"
                          "db0:keys=4,expires=2,avg_ttl=2500,keys_with_volatile_items=1\r\n\r\n");
     assert_true(redis_ask(&client, "INFO keyspace"));
-    spaces[1].is_estimate = true;
+    spaces[1].is_exact = false;
     redis_reply(&client,
                 &(struct result){.kind = OP_SPACE_LIST, .spaces.count = 5, .spaces.items = spaces});
     assert_has(client_take(&client), "\r\n# Estimated; DBSIZE is exact\r\n");

@@ -41,7 +41,7 @@ TEST(test_every_peer_tells_all_namespaces)
         assert_false(reply->is_counting);
         assert_string_equal(reply->spaces[0].name, "a");
         assert_int_equal(reply->spaces[0].keys, 20);
-        assert_true(reply->spaces[0].is_estimate);
+        assert_false(reply->spaces[0].is_exact);
         assert_int_equal(reply->spaces[0].set, 0);
         assert_string_equal(reply->spaces[1].name, "b");
         assert_int_equal(reply->spaces[1].keys, 0);
@@ -83,7 +83,7 @@ TEST(test_a_lagging_replica_of_a_together_namespace_is_outvoted)
     assert_int_equal(net_do(log.net, log.owners[0], &delete)->status, STATUS_OK);
     reply = net_do(log.net, log.owners[0], &sizes);
     assert_int_equal(reply->spaces[0].keys, 0);
-    assert_false(reply->spaces[0].is_estimate);
+    assert_true(reply->spaces[0].is_exact);
     log_increment(log.net, log.owners[0], 29);
     assert_int_equal(net_do(log.net, log.owners[0], &sizes)->spaces[0].keys, 30);
     net_delete(log.net);
