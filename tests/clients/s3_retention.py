@@ -71,14 +71,14 @@ def test_only_a_privileged_key_weakens_the_default(c):
     def change(client, **default):
         rule = {"Rule": {"DefaultRetention": default}} if default else {}
         client.put_object_lock_configuration(
-            Bucket="kept", ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"} | rule)
+            Bucket="defaults", ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"} | rule)
 
-    locked_bucket(c, "kept", Mode="GOVERNANCE", Days=2)
+    locked_bucket(c, "defaults", Mode="GOVERNANCE", Days=2)
     change(c.s3, Mode="COMPLIANCE", Days=2)
     for weaker in {}, {"Mode": "COMPLIANCE", "Days": 1}, {"Mode": "GOVERNANCE", "Years": 1}:
         refused("AccessDenied", change, client=c.s3, **weaker)
     change(c.client("weaken", privileged=True))
-    shown = c.s3.get_object_lock_configuration(Bucket="kept")
+    shown = c.s3.get_object_lock_configuration(Bucket="defaults")
     assert "Rule" not in shown["ObjectLockConfiguration"]
 
 
