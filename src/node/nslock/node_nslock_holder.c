@@ -473,6 +473,8 @@ static bool holder_misses(const struct node *node, const struct nslock_peer *pee
 static bool holder_is_lost(struct node *node, struct nslock_holder *holder)
 {
     holder->is_lost |= node_nslock_has_stalled(node, holder);
+    /* A peer that is about to leave releases its locks while the members still listen to it. */
+    holder->is_lost |= node->is_leaving && !holder->snapshot;
     for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++)
         holder->is_lost |= peer->is_member && holder_misses(node, peer);
     /* New settings change the layout. The listing before them has checked the quorum itself. */
