@@ -248,6 +248,10 @@ void node_request_finish(struct node *node, struct node_task *task,
     if (has_tried && kept.status != STATUS_OK && kept.status != STATUS_PRECONDITION &&
         kept.outcome == OUTCOME_NOT_STORED)
         kept.outcome = OUTCOME_UNKNOWN;
+    /* A declined request falls back to two-phase commit, unless an earlier attempt may have run. */
+    if (task->kind == TASK_CLIENT && node_op_is_direct(&task->op) &&
+        kept.status == STATUS_UNSUPPORTED && kept.outcome == OUTCOME_UNKNOWN)
+        kept.status = STATUS_DEADLINE;
     if (task->kind == TASK_RECORD) {
         task->done(node, task, &kept);
         return;
