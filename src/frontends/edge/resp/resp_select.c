@@ -136,7 +136,7 @@ bool resp_is_early(struct resp_call *call)
     bool is_about_keys = command->scope != SCOPE_NONE && strcmp(command->group, "pubsub") != 0 &&
                          strcmp(command->name, "info") != 0 && strcmp(command->name, "config") != 0;
 
-    if (!is_about_keys)
+    if (!is_about_keys && strcmp(command->name, "function") != 0)
         return false;
     if (config->joined && !config->joined(config->context))
         (void)resp_fault(call, PROBLEM_NOT_READY,
