@@ -152,6 +152,7 @@ static enum front_outcome codec_resp_outcome(struct front_client *client, const 
                                            "-ERR The client ID you want redirect to",
                                            "-ERR this peer is not a replica of the partition",
                                            "-ERR the disk is full",
+                                           "-ERR source and destination", /* SELECT was refused */
                                            "-ERR Protocol error: timed out", /* after a pause */
                                            "-ERR the peer takes no writes now"};
     const char *error = json_string_value(json_object_get(value, "error"));
