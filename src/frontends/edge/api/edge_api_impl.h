@@ -142,8 +142,8 @@ edge_render edge_metrics_reply;
 edge_render edge_openapi_reply;
 /* edge_page.c */
 edge_build edge_page_build, edge_page_alive, edge_page_problem, edge_page_reserved, edge_ui;
-edge_render edge_ready_reply, edge_page_live, edge_page_welcome, edge_page_version, edge_ui_reply,
-    edge_page_problems, edge_page_problem_one, edge_page_allow;
+edge_render edge_page_live, edge_page_welcome, edge_page_version, edge_ui_reply, edge_page_problems,
+    edge_page_problem_one, edge_page_allow;
 /* edge_proxy.c */
 edge_build edge_proxy_list, edge_proxy_put, edge_proxy_remove;
 edge_finish edge_proxy_body;

@@ -301,6 +301,8 @@ static inline void edge_kv_kind(struct edge_call *call, enum op_kind kind)
     call->op->kind = call->slot->kind = kind;
 }
 
+/* --- edge_ready.c */
+edge_render edge_ready_reply;
 /* edge_is_ready judges the result of OP_READY, without the check that is named `excluded`. */
 bool edge_is_ready(const struct edge *edge, const struct result *result, struct slice excluded);
 
