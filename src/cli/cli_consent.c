@@ -1,6 +1,5 @@
-/* cli_consent.c: a question before what cannot be undone. Only a person at a terminal is asked;
- * --yes answers beforehand. A script that destroys has to say --yes, but where it was written when
- * there was no such option: then it goes on as ever. */
+/* cli_consent.c: the confirmation before a change that cannot be undone. A user at a terminal is
+ * asked, unless --yes is given. Without a terminal, a command that destroys data needs --yes. */
 #include "cli_room.h"
 
 #include <stdarg.h>
@@ -11,15 +10,6 @@
 bool cli_is_asked(const struct cli *cli)
 {
     return !cli->options[OPTION_YES] && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
-}
-
-int cli_consent_known(const struct cli *cli, bool is_old)
-{
-    if (is_old || cli->options[OPTION_YES] || cli_is_asked(cli))
-        return CLI_DONE;
-    return cli_fail(
-        CLI_USAGE, "pass --yes to proceed without a prompt",
-        "this command destroys data and there is no terminal to confirm it; nothing was changed");
 }
 
 int cli_consent_possible(const struct cli *cli)

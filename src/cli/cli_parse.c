@@ -182,7 +182,6 @@ static int parse_short(struct cli *cli)
         return cli_fail(CLI_USAGE, NULL, "too many arguments (at most %u)", CLI_ARGUMENTS_MAX);
     memmove(cli->arguments + 1, cli->arguments, cli->argument_count * sizeof(cli->arguments[0]));
     cli->argument_count++;
-    cli->is_short = true;
     cli->arguments[0] = "kv";
     cli->arguments[1] = strchr(alias->command, ' ') + 1;
     return CLI_DONE;

@@ -62,13 +62,8 @@ static void respell_replace(struct cli *cli, unsigned count, const char *words)
     unsigned at = 0;
 
     snprintf(cli->respelled, sizeof(cli->respelled), "%s", words);
-    while (rest) {
-        const char *word = strsep(&rest, " ");
-
-        cli->is_short |=
-            at == 1 && strcmp(word, "del") == 0 && strcmp(cli->arguments[1], word) != 0;
-        cli->arguments[at++] = word;
-    }
+    while (rest)
+        cli->arguments[at++] = strsep(&rest, " ");
     memmove(cli->arguments + at, cli->arguments + count,
             (cli->argument_count - count) * sizeof(cli->arguments[0]));
     cli->argument_count -= count - at;

@@ -195,7 +195,6 @@ struct cli {
     char at[32];           /* for cli_time_option */
     long timeout_ms;
     bool is_json, is_wide;
-    bool is_short; /* the command was named by a short word, such as del: no old script does that */
 };
 
 /* Another word for a command: typed in its place, or only known to mean it. */
@@ -471,11 +470,8 @@ bool cli_is_asked(const struct cli *cli);
 /* cli_consent says what would happen and asks. CLI_DONE: go on; also where nobody is asked. */
 int cli_consent(const struct cli *cli, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* cli_consent_known refuses what destroys where nobody can be asked and --yes is missing, unless it
- * `is_old`: scripts do it that are older than --yes. CLI_USAGE: told already. */
-int cli_consent_known(const struct cli *cli, bool is_old);
 /* cli_consent_possible reports an error and returns CLI_USAGE if there is neither a terminal nor
- * --yes. It is for changes that need consent although they destroy no data. */
+ * --yes. Every command that destroys data calls it before cli_consent. */
 int cli_consent_possible(const struct cli *cli);
 
 /* --- namespaces (cli_space.c) */

@@ -334,7 +334,7 @@ def test_history_settings_are_restored(a, b):
 def test_settings_that_were_turned_off_do_not_return(a, _):
     archive = a.folder / "turned-off"
     a.tool("namespaces", "set", "former-cache", "eviction=allkeys-lru", "quota_bytes=100000")
-    a.tool("namespaces", "set", "_default", "ttl=30d")
+    a.tool("namespaces", "set", "_default", "ttl=30d", "--yes")
     a.api("PUT", "/v1/kv/former-cache/key", b"v")
     a.tool("backup", archive)
     a.tool("namespaces", "set", "former-cache", "eviction=default", "quota_bytes=default")

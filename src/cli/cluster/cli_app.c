@@ -130,7 +130,7 @@ int cli_app_remove(struct cli *cli)
     app_path(cli, "", path);
     code = cli_get_json(cli, path, &app, NULL);
     if (code == CLI_DONE)
-        code = cli_consent_known(cli, false);
+        code = cli_consent_possible(cli);
     if (code == CLI_DONE)
         code = cli_consent(cli,
                            "This deletes about %s keys of %s with their history, and its "

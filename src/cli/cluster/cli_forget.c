@@ -253,7 +253,7 @@ int cli_forget(struct cli *cli)
     bool is_dry = cli->options[OPTION_DRY_RUN] != NULL;
     struct forget_risk risk = {.keys = json_array()};
     json_auto_t *member = NULL;
-    int code = cli_consent_known(cli, is_dry || !cli->options[OPTION_FORCE]);
+    int code = is_dry || !cli->options[OPTION_FORCE] ? CLI_DONE : cli_consent_possible(cli);
 
     if (code == CLI_DONE)
         code = forget_member(cli, cli->arguments[0], &member);

@@ -73,7 +73,7 @@ static int erase_begin(const struct cli *cli, json_t **job, struct cli_reply *re
     int code = erase_path(cli, awaits, path);
 
     if (code == CLI_DONE)
-        code = cli_consent_known(cli, !cli->is_short);
+        code = cli_consent_possible(cli);
     if (code == CLI_DONE)
         code = erase_consent(cli);
     if (code == CLI_DONE)

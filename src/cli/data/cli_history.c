@@ -142,7 +142,7 @@ int cli_purge(struct cli *cli)
     int code = cli_key_route(cli, "/v1/history/", path);
 
     if (code == CLI_DONE)
-        code = cli_consent_known(cli, false);
+        code = cli_consent_possible(cli);
     if (code == CLI_DONE)
         code = cli_consent(cli,
                            "This erases %s and all its earlier versions. It cannot be rolled back.",

@@ -217,11 +217,13 @@ int cli_kv_put(struct cli *cli)
 
     if (code != CLI_DONE)
         return code;
-    code = cli_value(value, &file, &request) ? kv_replace(cli, &request) : CLI_FAILURE;
-    if (code == CLI_DONE && cli->argument_count == 1 && request.body.size == 0)
-        fputs("note: the value is empty: no value was given, and standard input was empty\n",
-              stderr);
-    return code;
+    if (!cli_value(value, &file, &request))
+        return CLI_FAILURE;
+    /* A command before the pipe may have failed, or an unquoted variable may be empty. */
+    if (request.body.size == 0 && strcmp(value, "-") == 0)
+        return cli_fail(CLI_USAGE, "to store an empty value, pass '' as the value",
+                        "standard input is empty; nothing was changed");
+    return kv_replace(cli, &request);
 }
 
 int cli_kv_del(struct cli *cli)

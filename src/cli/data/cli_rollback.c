@@ -226,7 +226,7 @@ static int rollback_preview(struct rollback *rollback)
 static int rollback_confirm_and_run(struct rollback *rollback)
 {
     const struct cli *cli = rollback->cli;
-    int code = cli_consent_known(cli, false);
+    int code = cli_consent_possible(cli);
 
     if (code == CLI_DONE && cli_is_asked(cli)) {
         code = rollback_post(rollback, true);

@@ -397,8 +397,8 @@ static int space_confirm_default_ttl(const struct cli *cli, const json_t *patch)
         return CLI_DONE;
     if (cli_is_asked(cli))
         return cli_consent(cli, "Note that %s.", effect);
-    fprintf(stderr, "warning: %s\n", effect);
-    return CLI_DONE;
+    fprintf(stderr, "note: %s\n", effect);
+    return cli_consent_possible(cli);
 }
 
 int cli_space_set(struct cli *cli)

@@ -258,7 +258,7 @@ static int rm_find_folder(struct file_client *client, struct file_name *name, js
         .is_recursive = true, .visit = cli_file_collect, .context = files};
     const char *invalid = cli_file_name_folder(name);
     int code =
-        invalid ? cli_fail(CLI_USAGE, NULL, "%s", invalid) : cli_consent_known(client->cli, false);
+        invalid ? cli_fail(CLI_USAGE, NULL, "%s", invalid) : cli_consent_possible(client->cli);
 
     if (code == CLI_DONE)
         code = cli_file_list(client, name, &listing);

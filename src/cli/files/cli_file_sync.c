@@ -315,7 +315,7 @@ static int sync_plan_deletes(struct sync *sync)
     }
     if (json_object_size(sync->extra) == 0 || sync->is_dry)
         return CLI_DONE;
-    if (json_object_size(source) == 0 && cli_consent_known(cli, false) != CLI_DONE)
+    if (json_object_size(source) == 0 && cli_consent_possible(cli) != CLI_DONE)
         return CLI_USAGE;
     return cli_consent(cli, "This will delete %zu files in %s, starting with %s.",
                        json_object_size(sync->extra), cli->arguments[1],

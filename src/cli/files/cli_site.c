@@ -336,7 +336,7 @@ static int remove_run(struct site *site)
     bool exists = site->route || json_array_size(found) + json_array_size(folders) > 0;
 
     if (code == CLI_DONE)
-        code = exists ? cli_consent_known(cli, false) : site_missing(site);
+        code = exists ? cli_consent_possible(cli) : site_missing(site);
     if (code == CLI_DONE)
         code = cli_consent(cli, "This will take %s offline and delete all of its deployments.",
                            site->host);

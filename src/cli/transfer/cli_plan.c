@@ -199,9 +199,12 @@ int cli_plan_now(struct cli *cli)
 
 int cli_plan_off(struct cli *cli)
 {
-    int code = cli_consent(
-        cli, "The cluster will forget the key. Keep your copy, which the existing backups need.");
+    int code = cli_consent_possible(cli);
 
+    if (code == CLI_DONE)
+        code = cli_consent(
+            cli,
+            "The cluster will forget the key. Keep your copy, which the existing backups need.");
     return code != CLI_DONE
                ? code
                : cli_change(cli,

@@ -52,16 +52,19 @@ TEST(test_a_script_needs_yes_to_give_most_up)
     stub_close(&stub);
 }
 
-/* They were written when there was no --yes, and no short form. */
-TEST(test_old_scripts_delete_many_as_ever)
+TEST(test_no_spelling_avoids_yes)
 {
     struct stub stub;
     struct told told;
 
     stub_open(&stub);
     tool(&told, "kv", "del", "app/img/", "--prefix", "--addr", stub.addr, NULL);
-    assert_int_equal(told.code, CLI_DONE);
-    assert_has(told.err, "deleted 1234 keys");
+    assert_int_equal(told.code, CLI_USAGE);
+    tool(&told, "kv", "rm", "app/img/", "--prefix", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_USAGE);
+    tool(&told, "backups", "off", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_USAGE);
+    assert_has(told.err, "--yes");
     stub_close(&stub);
 }
 

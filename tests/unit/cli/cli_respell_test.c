@@ -12,15 +12,15 @@ static const char *found(const char *line)
     while (rest)
         cli.arguments[cli.argument_count++] = strsep(&rest, " ");
     assert_int_equal(cli_command_find(&cli), CLI_DONE);
-    snprintf(text, sizeof(text), "%s:%s%s", cli.command ? cli.command->words : "",
-             cli.argument_count ? cli.arguments[0] : "", cli.is_short ? "!" : "");
+    snprintf(text, sizeof(text), "%s:%s", cli.command ? cli.command->words : "",
+             cli.argument_count ? cli.arguments[0] : "");
     return text;
 }
 
 TEST(test_every_noun_lists_and_removes_with_the_same_verbs)
 {
     static const char *const cases[][2] = {{"kv list a", "kv ls:a"},
-                                           {"kv rm a/b", "kv del:a/b!"},
+                                           {"kv rm a/b", "kv del:a/b"},
                                            {"kv del a/b", "kv del:a/b"},
                                            {"tokens ls", "token list:"},
                                            {"token rm ci", "token revoke:ci"},

@@ -8,19 +8,19 @@ TEST(test_a_prefix)
     struct told told;
 
     stub_open(&stub);
-    tool(&told, "kv", "del", "app/img/", "--prefix", "--addr", stub.addr, NULL);
+    tool(&told, "kv", "del", "app/img/", "--prefix", "-y", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     assert_has(told.err, "deleting: 0 keys so far\n");
     assert_has(told.err, "deleted 1234 keys with the prefix app/img/");
-    tool(&told, "kv", "del", "full", "--prefix", "--addr", stub.addr, NULL);
+    tool(&told, "kv", "del", "full", "--prefix", "-y", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_PARTIAL);
     assert_has(told.err, "deleted 5 keys");
-    tool(&told, "kv", "del", "full", "--prefix", "--addr", stub.addr, NULL);
+    tool(&told, "kv", "del", "full", "--prefix", "-y", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_PARTIAL);
     assert_has(told.err, "the peer has started another one");
     tool(&told, "kv", "del", "app/img/", "--prefix", "--context", "AQ", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_USAGE);
-    tool(&told, "kv", "del", "/x", "--prefix", "--addr", stub.addr, NULL);
+    tool(&told, "kv", "del", "/x", "--prefix", "-y", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_USAGE);
     stub_close(&stub);
 }

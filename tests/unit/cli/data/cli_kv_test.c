@@ -76,7 +76,7 @@ TEST(test_a_file_keeps_its_type)
 }
 
 /* A variable that is not set leaves no argument. */
-TEST(test_an_empty_value_is_told)
+TEST(test_empty_input_keeps_the_value)
 {
     int nothing = open("/dev/null", O_RDONLY), keep = dup(STDIN_FILENO);
     struct stub stub;
@@ -84,12 +84,15 @@ TEST(test_an_empty_value_is_told)
 
     stub_open(&stub);
     dup2(nothing, STDIN_FILENO);
+    tool(&told, "put", "app/e", "kept", "--addr", stub.addr, NULL);
     tool(&told, "put", "app/e", "--addr", stub.addr, NULL);
-    assert_int_equal(told.code, CLI_DONE);
-    assert_has(told.err, "note: the value is empty");
+    assert_int_equal(told.code, CLI_USAGE);
     tool(&told, "put", "app/e", "-", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_USAGE);
+    tool(&told, "get", "app/e", "--addr", stub.addr, NULL);
+    assert_string_equal(told.out, "kept");
     tool(&told, "put", "app/e", "", "--addr", stub.addr, NULL);
-    assert_null(strstr(told.err, "note:")); /* it was wanted */
+    assert_int_equal(told.code, CLI_DONE);
     dup2(keep, STDIN_FILENO);
     close(keep);
     close(nothing);

@@ -74,11 +74,13 @@ TEST(test_a_ttl_on_the_defaults_is_confirmed)
     assert_int_equal(told.code, CLI_FAILURE);
     assert_has(told.err, "Redis keys");
     tool(&told, "namespaces", "set", "_default", "ttl=1h", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_USAGE);
+    assert_has(told.err, "every namespace without a ttl");
+    tool(&told, "namespaces", "set", "_default", "ttl=1h", "--yes", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
-    assert_has(told.err, "warning: every namespace without a ttl");
     tool(&told, "namespaces", "set", "_default", "ttl=none", "--addr", stub.addr, NULL);
-    assert_null(strstr(told.err, "warning"));
+    assert_int_equal(told.code, CLI_DONE);
     tool(&told, "namespaces", "set", "app", "ttl=1h", "--addr", stub.addr, NULL);
-    assert_null(strstr(told.err, "warning"));
+    assert_int_equal(told.code, CLI_DONE);
     stub_close(&stub);
 }
