@@ -9,7 +9,9 @@ import os
 import re
 import signal
 import socket
+import ssl
 import subprocess
+import tarfile
 import time
 import urllib.parse
 from collections.abc import Iterator
@@ -45,13 +47,15 @@ class Peer:
         self.build = build
         self.directory = directory
         self.number = number
-        self.http, self.mesh, self.resp = free_ports(3)
+        self.http, self.mesh, self.resp, self.s3 = free_ports(4)
         self.token = ""
+        self.settings: list[str] = []
+        self.ca: Path | None = None  # if set, clients use TLS and trust only this CA
         self.process: subprocess.Popen[bytes] | None = None
 
     def start(self, seeds: list["Peer"], key: Path | None = None) -> None:
         sets = [f"resp.listen=127.0.0.1:{self.resp}", "mesh.profile=local",
-                f"node.host=host-{self.number}", "storage.min_free=64MiB"]
+                f"node.host=host-{self.number}", "storage.min_free=64MiB", *self.settings]
         if key:
             sets.append(f"mesh.secret_file={key}")
         command: list[str | Path] = [self.build / "gossamerd", "--name", f"peer-{self.number}",
@@ -69,6 +73,25 @@ class Peer:
             self.process.wait(PATIENCE)
             self.process = None
 
+    def url(self, port: int) -> str:
+        return f"{'https' if self.ca else 'http'}://127.0.0.1:{port}"
+
+    def connect(self, port: int) -> socket.socket:
+        link = socket.create_connection(("127.0.0.1", port), timeout=PATIENCE)
+        if not self.ca:
+            return link
+        context = ssl.create_default_context(cafile=self.ca)
+        return context.wrap_socket(link, server_hostname="127.0.0.1")
+
+    def tool(self, *words: str | Path) -> str:
+        """Runs `gossamer` against this peer, and returns its output."""
+        environment = {**os.environ, "GOSSAMER_ADDR": self.url(self.http),
+                       "GOSSAMER_TOKEN": self.token, "GOSSAMER_CA": str(self.ca or "")}
+        done = subprocess.run([self.build / "gossamer", *words], env=environment, text=True,
+                              stdin=subprocess.DEVNULL, capture_output=True)
+        assert done.returncode == 0, done
+        return done.stdout
+
     def ask(self, method: str, path: str, body: bytes | str | None = None,
             fields: dict[str, str] | None = None) -> tuple[int, dict[str, str], bytes]:
         """One request. While the peers find each other 503 is asked again."""
@@ -78,7 +101,8 @@ class Peer:
         end = time.monotonic() + PATIENCE
         while True:
             try:
-                link = http.client.HTTPConnection("127.0.0.1", self.http, timeout=10)
+                link = http.client.HTTPConnection("127.0.0.1", self.http)
+                link.sock = self.connect(self.http)
                 link.request(method, path, body, head)
                 answer = link.getresponse()
                 told = {name.lower(): text for name, text in answer.getheaders()}
@@ -103,7 +127,7 @@ class Peer:
             words = [word.encode() for word in command.split(" ")]
             text += b"*%d\r\n" % len(words)
             text += b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
-        with socket.create_connection(("127.0.0.1", self.resp), timeout=10) as link:
+        with self.connect(self.resp) as link:
             link.sendall(text)
             link.shutdown(socket.SHUT_WR)
             return b"".join(iter(lambda: link.recv(1 << 16), b""))
@@ -117,6 +141,26 @@ def await_full(peers: list[Peer]) -> None:
         while len(peer.json("/v1/members?state=alive")["members"]) != len(peers):
             assert time.monotonic() < end, "the peers do not find each other"
             time.sleep(0.05)
+
+
+def pack(peers: list[Peer], into: Path) -> None:
+    """Archives the data directories, without RocksDB's text logs."""
+    def wanted(info: tarfile.TarInfo) -> tarfile.TarInfo | None:
+        info.uid = info.gid = 0
+        info.uname = info.gname = ""
+        return None if "/db/LOG" in info.name else info
+
+    with tarfile.open(into, "w:xz") as packed:
+        for peer in peers:
+            packed.add(peer.directory, f"peer-{peer.number}", filter=wanted)
+
+
+def keep(into: Path, lines: set[str]) -> None:
+    into.write_text("".join(line + "\n" for line in sorted(lines)))
+
+
+def kept(then: Path, name: str) -> set[str]:
+    return set((then / f"{name}.txt").read_text().splitlines())
 
 
 # --- lists

@@ -85,6 +85,11 @@ http:
     # cert_file: 
     # PEM file with the private key of the certificate, mode 0600
     # key_file: 
+    # issue and renew this peer's certificate from the cluster's own CA; the peer writes it with its
+    # key to http.tls.cert_file, and the CA's certificate to ca.crt in the same directory
+    managed: false
+    # how long a managed certificate is valid; it is renewed after a third of this time
+    lifetime: 90d
     # PEM file with CA certificates; clients must present a certificate signed by one of them
     # client_ca_file: 
   # maximum number of concurrent client connections
@@ -101,6 +106,8 @@ http:
   request_timeout: 2s
   # maximum size of a value; unless this is set, Redis clients may store 8 MiB
   value_max: 1MiB
+  # accept HTTP/2 from clients, on all HTTP listeners and at the proxy; gRPC needs it
+  # http2: true
   # serve the web UI at /ui/
   ui: true
   # origins that may make cross-origin requests, such as https://app.example.net; `*` allows any
@@ -243,11 +250,17 @@ s3:
   # serve s3.listen over TLS, with the certificate and client CA of http.tls; if unset, TLS is used
   # whenever http.tls.cert_file is set
   # tls: 
+  # declares that the disks of all peers are encrypted, so that S3 clients may request server-side
+  # encryption (`AES256`); Gossamer itself does not encrypt its store
+  disks_encrypted: false
 
 files:
   # how long a download can continue after its file was replaced or deleted; the disk space is freed
   # after this time
   grace: 2m
+  # the length of a day in the lifecycle rules of all buckets; shorten it only in a cluster for
+  # tests
+  lifecycle_day: 24h
 
 storage:
   # storage engine; the `memory` engine loses its data when the peer restarts (rocksdb|memory)
@@ -299,7 +312,7 @@ sync:
 rebalance:
   # maximum rate at which data is fetched from other peers when peers join, leave or change weight;
   # 0 pauses rebalancing
-  rate_max: 32MiB/s
+  rate_max: 10GiB/s
 
 hints:
   # maximum number of hints (missed writes) that a peer keeps for each replica; anti-entropy repairs
