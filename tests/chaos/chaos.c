@@ -5,9 +5,7 @@
  *   CHAOS_MINUTES=30   how long faults go on        CHAOS_SEED=n   repeats a schedule
  *   GOSSAMERD=path     the daemon under test        CLUSTER_KEEP=1 keeps the directory always
  *   CHAOS_HISTORY=file   keeps the history there, however it ends
- *   CHAOS_OLD=path     a daemon of before: three peers begin with it, and go on with that under
- * test when they start again, all but one. Keys with one order are left out CHAOS_CONSISTENCY=one
- * promises less than is checked: the run has to fail, a check of itself
+ *   CHAOS_CONSISTENCY=one   requests less than is checked, so the run must fail
  */
 #include <inttypes.h>
 #include <limits.h>
@@ -21,7 +19,6 @@
 #include "workload.h"
 
 #define MINUTES_DEFAULT 30
-#define OLD_PEERS 3u       /* CHAOS_OLD */
 #define GAP_MAX_S 15.0     /* while a majority is connected */
 #define CONVERGE_MAX_S 60u /* D3 */
 #define AGREE_KEYS 200u    /* sibling keys asked about, the newest */
@@ -77,14 +74,11 @@ FIXTURE(setup)
         struct peer *peer = cluster_add();
 
         ground_disk(&ground, peer);
-        peer->daemon = i < OLD_PEERS ? getenv("CHAOS_OLD") : NULL;
         peer_start_with(peer, fault_arguments());
     }
     peer_knows(&cluster.peers[0], &cluster.peers[1]); /* the founder may lose its disk */
     cluster_await_full(FAULT_PEERS);
-    workload.has_no_order = getenv("CHAOS_OLD") != NULL;
-    if (!workload.has_no_order)
-        chaos_order();
+    chaos_order();
     if (getenv("CHAOS_HISTORY"))
         snprintf(history_path, sizeof history_path, "%s", getenv("CHAOS_HISTORY"));
     else

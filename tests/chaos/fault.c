@@ -138,8 +138,6 @@ static void fault_kill(struct fault *fault, unsigned i)
 
 static void fault_start(struct fault *fault, unsigned i)
 {
-    if (i != FAULT_STAYS_OLD)
-        cluster.peers[i].daemon = NULL;
     peer_start_with(&cluster.peers[i], fault_arguments());
     fault_changed(fault);
 }

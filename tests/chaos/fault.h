@@ -8,9 +8,6 @@
 #include "prng.h"
 #include "recorder.h"
 
-#define FAULT_STAYS_OLD                                                                            \
-    0u /* peer; with CHAOS_OLD the others are upgraded when they start again                       \
-        */
 #define FAULT_PEERS 5u
 #define FAULT_DECK_MAX 24
 

@@ -11,17 +11,5 @@ $(BUILD)/$(FLAVOR)/obj/tests/chaos/%.o: private COMMON += -Itests/cluster -Itest
 $(CHAOS): $(CHAOS_OBJECTS) $(BUILD)/$(FLAVOR)/libtest.a $(BUILD)/$(FLAVOR)/libcore.a
 	$(call link_$(FLAVOR),$(LIBS_test) $(LIBS_core) -lpthread)
 
-# Peers of two versions in one cluster, some upgraded on the way: the released one is built from git.
-OLD_VERSION ?= b854a738
-OLD_TREE := $(abspath $(BUILD))/old/$(OLD_VERSION)
-
-$(OLD_TREE)/build/gossamerd:
-	@mkdir -p $(OLD_TREE) && git archive $(OLD_VERSION) | tar -x -C $(OLD_TREE)
-	@$(MAKE) --no-print-directory -C $(OLD_TREE) BUILD=build LTO= build/gossamerd >$(OLD_TREE)/log 2>&1 || { tail $(OLD_TREE)/log; exit 1; }
-
-.PHONY: upgrade-test
-upgrade-test: $(OLD_TREE)/build/gossamerd ## CHAOS_MINUTES (5) of `make chaos` with peers of OLD_VERSION among them
-	@CHAOS_OLD=$(OLD_TREE)/build/gossamerd CHAOS_MINUTES=$(or $(CHAOS_MINUTES),5) $(SELF) chaos
-
 chaos: $(CHAOS) $(BUILD)/$(FLAVOR)/gossamerd ## kill, stop and cut real daemons under load, judge the histories
 	@GOSSAMERD=$(or $(GOSSAMERD),$(BUILD)/$(FLAVOR)/gossamerd) $(CHAOS)

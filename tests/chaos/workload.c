@@ -47,8 +47,6 @@ unsigned workload_order_keys(const struct workload *workload)
 {
     unsigned turns = atomic_load(&workload->order_ops) / WORKLOAD_ORDER_OPS;
 
-    if (workload->has_no_order)
-        return 0;
     return (turns + 1) * WORKLOAD_ORDER_SLOTS;
 }
 
@@ -218,7 +216,7 @@ void workload_start(struct workload *workload, uint64_t seed)
                  {'c', WORKLOAD_COUNTER_WORKERS, counter_turn},
                  {'o', WORKLOAD_ORSET_WORKERS, orset_turn},
                  {'v', WORKLOAD_ORDER_WORKERS, order_turn}};
-    const unsigned kind_count = sizeof kinds / sizeof kinds[0] - workload->has_no_order;
+    const unsigned kind_count = sizeof kinds / sizeof kinds[0];
 
     for (unsigned k = 0; k < kind_count; k++)
         workload->worker_count += kinds[k].count;

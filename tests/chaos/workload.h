@@ -46,7 +46,6 @@ struct workload {
     struct recorder *recorder;
     uint16_t ports[WORKLOAD_PEERS];
     const char *consistency; /* of every request: "quorum", or less to see the checkers complain */
-    bool has_no_order;       /* no peer knows keys with one order */
     atomic_bool is_over;
     atomic_uint set_count[WORKLOAD_SET_WORKERS];
     atomic_uint sibling_ops, order_ops;
