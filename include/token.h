@@ -106,5 +106,9 @@ const struct token *tokens_at(const struct tokens *tokens, uint32_t index);
 bool tokens_are_asked(const struct tokens *tokens);
 /* tokens_digest is the same for equal lists. */
 uint64_t tokens_digest(const struct tokens *tokens);
+/* tokens_version changes whenever a credential may have ended: when the list changes, and with
+ * tokens_invalidate, which is for credentials that are stored elsewhere. It is 0 for NULL. */
+uint64_t tokens_version(const struct tokens *tokens);
+void tokens_invalidate(struct tokens *tokens);
 
 #endif

@@ -14,6 +14,7 @@
 struct tokens {
     uint32_t count, live; /* live: not revoked */
     uint64_t digest;      /* sum of what each token says */
+    uint64_t version;
     struct token all[TOKENS_MAX];
 };
 
@@ -106,6 +107,7 @@ enum status tokens_merge(struct tokens *tokens, const struct token *token)
         tokens->live += !token->is_revoked;
     }
     tokens->digest += hash_xxh64(known->is_revoked, known->hash, TOKEN_HASH_SIZE);
+    tokens_invalidate(tokens);
     return STATUS_OK;
 }
 
@@ -147,4 +149,14 @@ bool tokens_are_asked(const struct tokens *tokens)
 uint64_t tokens_digest(const struct tokens *tokens)
 {
     return tokens->digest;
+}
+
+uint64_t tokens_version(const struct tokens *tokens)
+{
+    return tokens ? tokens->version : 0;
+}
+
+void tokens_invalidate(struct tokens *tokens)
+{
+    tokens->version++;
 }

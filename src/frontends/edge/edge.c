@@ -61,6 +61,12 @@ struct edge *edge_new(const struct edge_config *config)
         return NULL;
     edge->config = *config;
     edge_config_complete(&edge->config);
+    if (edge_auth_has_admin(config)) {
+        struct token admin = {0};
+
+        token_hash(slice_text(config->admin_token), admin.hash);
+        edge->admin_id = token_id(&admin);
+    }
     prng_init(&edge->prng, config->seed);
     edge->listeners = LISTENERS;
     edge->listener_count = LISTENER_COUNT;

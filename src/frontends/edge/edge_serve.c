@@ -21,7 +21,8 @@ static bool serve_is_weak_read(const struct edge_conn *conn, const struct http_s
 }
 
 /* Returns whether the next pipelined request has to wait for earlier ones. Only safe requests may
- * run in parallel (RFC 9112 section 9.3.2), and linearizable reads must not be reordered either. */
+ * run in parallel (RFC 9112 section 9.3.2), and linearizable reads must not be reordered either. A
+ * long poll runs alone, because the next request replaces the credential of the connection. */
 static bool serve_is_held(const struct edge_conn *conn)
 {
     struct slice next = edge_conn_unread(conn);
@@ -34,7 +35,8 @@ static bool serve_is_held(const struct edge_conn *conn)
     for (uint32_t i = conn->ring.head; is_safe && i != conn->ring.tail; i++) {
         const struct http_slot *slot = http_slot_at(&conn->ring, i);
 
-        is_safe = slot->base.state == SLOT_DONE || serve_is_weak_read(conn, slot);
+        is_safe =
+            slot->base.state == SLOT_DONE || (serve_is_weak_read(conn, slot) && !slot->is_patient);
     }
     return !is_safe;
 }
@@ -68,7 +70,8 @@ static bool serve_flow_next(struct edge_conn *conn, struct op *op, uint32_t *num
         ++*number;
     if (!edge_transfer_may_run(conn, *number))
         return false;
-    *op = slot->flow->op;
+    if (!slot->transfer || !edge_transfer_rechecks(conn, slot->transfer, op))
+        *op = slot->flow->op;
     slot->base.state = SLOT_OPEN;
     ring->ready--;
     ring->open++;
@@ -301,13 +304,12 @@ static enum edge_step serve_request(struct edge_conn *conn, size_t head_size)
         edge_conn_abort(conn);
         return STEP_AGAIN;
     }
+    conn->credential = (struct edge_credential){0};
     verdict = edge_call_begin(&call);
     is_last = head->is_closing || conn->limit_reason ||
               (verdict != VERDICT_OP && has_body && head->seen[EDGE_FIELD_EXPECT]);
     call.slot->is_last = is_last;
     http_conn(conn)->token = call.token ? token_id(call.token) : 0;
-    conn->app_token =
-        token_app(call.token).size > 0 && !call.token->is_revoked ? http_conn(conn)->token : 0;
     conn->deleted_keys = 0;
     conn->writer = call.token ? token_writer(call.token) : 0;
     serve_drop_chunked(conn);

@@ -81,6 +81,7 @@ struct host_http {
     uint32_t count, count_max; /* without guests */
     instant patience;          /* until then a stop answers new requests; 0: nobody stops */
     instant disconnect_before; /* remote clients that connected earlier are let go; 0: none are */
+    uint64_t tokens_version;   /* with which all connections were last checked */
     bool is_leaving;
     int files_max;      /* descriptors from there on are not for clients */
     uint32_t count_fit; /* clients there were when they had come so far */

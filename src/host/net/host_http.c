@@ -66,12 +66,25 @@ void host_http_hear(struct host_http *http, struct host_conn *conn, bool is_read
         host_http_ask_all(http);
 }
 
+/* Makes the front end check the credentials of idle connections too. */
+static void host_http_follow_tokens(struct host_http *http)
+{
+    uint64_t version = tokens_version(node_tokens(http->host->node));
+
+    if (version == http->tokens_version)
+        return;
+    http->tokens_version = version;
+    list_each (struct host_conn, conn, &http->conns, in_conns)
+        host_conn_touch(conn);
+}
+
 bool host_http_pump(struct host_http *http)
 {
     struct host_waiter *waiter;
     enum host_turn turn;
     bool is_busy = false;
 
+    host_http_follow_tokens(http);
     http->admit.stalled_us = host_storage_stalled_us(http->host->storage);
     if (host_admit_wants_look(&http->admit, http->host->now))
         host_admit_look(&http->admit, http->host->now, host_clock_busy_us());

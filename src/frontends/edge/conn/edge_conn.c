@@ -196,22 +196,14 @@ bool edge_conn_has_capacity(const struct edge_conn *conn)
             edge_ring_count(&conn->ring) < conn->edge->config.pipeline_max);
 }
 
-/* A stream or a slow request must not outlive its application, whose name another may take. */
-static void conn_check_token(struct edge_conn *conn)
-{
-    const struct token *token =
-        conn->app_token ? tokens_find_id(conn->edge->config.tokens, conn->app_token) : NULL;
-
-    if (token && token->is_revoked && edge_ring_count(&conn->ring) > 0)
-        edge_conn_abort(conn);
-}
-
 bool edge_conn_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
 {
-    conn_check_token(conn);
+    edge_auth_enforce(conn);
     if (!conn->protocol->next(conn, op, slot))
         return false;
     op->writer = conn->writer;
+    if (op->kind == OP_TOKENS || op->kind == OP_FORGET) /* it may end its own credential */
+        conn->credential = (struct edge_credential){0};
     return true;
 }
 
@@ -221,7 +213,7 @@ void edge_conn_reply(struct edge_conn *conn, uint32_t slot, instant now,
                      const struct result *result)
 {
     conn->now = now;
-    conn_check_token(conn);
+    edge_auth_enforce(conn);
     if (conn->protocol->push && conn->protocol->push(conn, result))
         return;
     if (slot - conn->ring.head >= edge_ring_count(&conn->ring))
@@ -351,14 +343,25 @@ static instant conn_write_deadline(const struct edge_conn *conn)
                              : INSTANT_NEVER;
 }
 
+static instant conn_credential_deadline(const struct edge_conn *conn)
+{
+    uint64_t expires_ms = conn->credential.expires_ms, wall_ms = conn->edge->wall_ms;
+
+    if (expires_ms == 0)
+        return INSTANT_NEVER;
+    return instant_add(conn->now, expires_ms > wall_ms ? INSTANT_MS(expires_ms - wall_ms) : 0);
+}
+
 instant edge_conn_deadline(const struct edge_conn *conn)
 {
-    return instant_min(conn_read_deadline(conn), conn_write_deadline(conn));
+    return instant_min(instant_min(conn_read_deadline(conn), conn_write_deadline(conn)),
+                       conn_credential_deadline(conn));
 }
 
 void edge_conn_expire(struct edge_conn *conn, instant now)
 {
     conn->now = now;
+    edge_auth_enforce(conn);
     if (instant_is_due(conn_write_deadline(conn), now)) {
         if (!conn->has_progress) {
             edge_conn_abort(conn);

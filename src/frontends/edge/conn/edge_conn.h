@@ -69,6 +69,13 @@ enum edge_phase {
 /* The outcome of a parsing step: WAIT for more bytes, step AGAIN, or an op goes OUT to the core. */
 enum edge_step { STEP_WAIT, STEP_AGAIN, STEP_OUT };
 
+/* What has authorized the present requests of a connection. All zero: nothing that can end. */
+struct edge_credential {
+    uint64_t token;      /* the id of an API token, or edge->admin_id */
+    uint64_t expires_ms; /* of that token; 0: never */
+    bool is_local;       /* the client needs no token, because the cluster requires none */
+};
+
 struct edge_conn {
     struct edge *edge;
     const struct edge_listener *listener;
@@ -96,7 +103,7 @@ struct edge_conn {
     struct audit_entry *audit;    /* owned; of the audited request in flight, or NULL */
     uint32_t deleted_keys;        /* by name in the present request; the protocol resets it */
     uint32_t writer;              /* token_writer of the client's API token, or 0 */
-    uint64_t app_token; /* the id of the application's token in the last HTTP request, or 0 */
+    struct edge_credential credential;
 };
 
 struct edge_protocol {
@@ -122,6 +129,9 @@ struct edge_protocol {
     /* Initialize a zeroed connection (false: out of memory), and free what it owns. */
     bool (*open)(struct edge_conn *conn);
     void (*close)(struct edge_conn *conn);
+    /* Ends a connection whose credential has ended. Unless `is_final`, the client may yet
+     * authenticate, or the clock may be wrong. NULL: a connection with a request is aborted. */
+    void (*revoke)(struct edge_conn *conn, bool is_final);
     /* Frees what the protocol's part of a slot owns. The slot may be unused. */
     void (*release)(struct edge_slot *slot);
     /* Returns whether the unread input has to wait for requests in flight. */
@@ -165,6 +175,7 @@ struct edge {
     struct edge_fault fault;   /* scratch: why the present request is refused */
     size_t held;               /* bytes of EDGE_BUDGET that are in use */
     uint32_t subscribers;
+    uint64_t admin_id;        /* the token id that config.admin_token would have, or 0 */
     struct edge_audit *audit; /* owned; NULL until the first audited request */
     uint32_t spare_count;
     struct edge_spare spares[EDGE_SPARES_MAX]; /* owned; a stack */
@@ -247,6 +258,17 @@ bool edge_auth_permits(enum edge_scope scope, unsigned scopes, struct edge_fault
  * that have been created. A write would otherwise start one without history or quota. */
 bool edge_auth_covers(const struct edge *edge, const struct token *token, struct slice ns,
                       struct slice key);
+/* edge_auth_bind makes the connection end with the credential that has just authorized it: an API
+ * token, or for NULL the admin token, or the absence of tokens. */
+void edge_auth_bind(struct edge_conn *conn, const struct token *token);
+/* edge_auth_enforce ends the connection if that credential has ended. */
+void edge_auth_enforce(struct edge_conn *conn);
+/* A credential that is stored in a key, as S3's are, is trusted only briefly after it was read. */
+struct edge_lease {
+    uint64_t read_ms, version; /* the wall clock and tokens_version before the read */
+};
+struct edge_lease edge_lease_begin(const struct edge *edge);
+bool edge_lease_is_valid(const struct edge *edge, const struct edge_lease *lease);
 /* edge_protect_locks makes an unconditional delete skip a key that is a held lock. */
 void edge_protect_locks(struct op *op);
 

@@ -170,6 +170,8 @@ static bool edge_auth_scope(struct edge_call *call)
             "with other peers");
     if (token_app(call->token).size > 0 && call->slot->app.size == 0)
         call->slot->app = edge_call_copy(call, token_app(call->token));
+    if (scopes != 0 && call->conn)
+        edge_auth_bind(call->conn, call->token);
     if (edge_auth_permits(scope, scopes, call->fault))
         return true;
     if (scopes == 0 && edge_auth_is_pending(&call->edge->config) &&

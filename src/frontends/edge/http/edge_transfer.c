@@ -13,6 +13,7 @@
  * before it has sent all of it, and closing would then reset the connection. */
 #define DISCARD_MAX (64u << 20)
 #define PROGRESS_MIN (EDGE_BODY_RATE_MIN * EDGE_BODY_GRACE_S) /* bytes that extend the deadline */
+#define RECHECKS_MAX 3u                                       /* attempts to read the access key */
 
 enum edge_verdict edge_call_transfer(struct edge_call *call, struct edge_transfer *transfer)
 {
@@ -167,6 +168,43 @@ static void transfer_drop_body(struct edge_conn *conn, struct http_slot *slot)
     http->body_size = http->body_left;
 }
 
+/* --- the access key */
+
+bool edge_transfer_rechecks(const struct edge_conn *conn, struct edge_transfer *transfer,
+                            struct op *op)
+{
+    transfer->is_rechecking = transfer->access.id.size > 0 && !transfer->is_rechecked &&
+                              (transfer->failed_rechecks > 0 ||
+                               !edge_lease_is_valid(conn->edge, &transfer->access.lease));
+    transfer->is_rechecked = false;
+    if (!transfer->is_rechecking)
+        return false;
+    transfer->access.lease = edge_lease_begin(conn->edge);
+    *op = (struct op){.kind = OP_GET,
+                      .consistency = CONSISTENCY_QUORUM,
+                      .sloppy = SLOPPY_NO,
+                      .ns = slice_text(S3_KEYS_NAMESPACE),
+                      .key = transfer->access.id,
+                      .kv.is_fresh = true};
+    return true;
+}
+
+static void transfer_rechecked(struct edge_conn *conn, struct http_slot *slot,
+                               const struct result *result)
+{
+    struct edge_transfer *transfer = slot->transfer;
+    bool is_known = result->status == STATUS_OK || result->status == STATUS_MISSING;
+
+    transfer->is_rechecked = is_known && result->value_count > 0 &&
+                             !result->values[0].is_tombstone &&
+                             result->values[0].etag == transfer->access.etag;
+    transfer->failed_rechecks = is_known ? 0 : transfer->failed_rechecks + 1;
+    if (is_known ? !transfer->is_rechecked : transfer->failed_rechecks == RECHECKS_MAX)
+        edge_conn_abort(conn);
+    else
+        transfer_schedule(conn, slot);
+}
+
 /* --- the response */
 
 bool edge_transfer_is_sending(const struct edge_conn *conn, uint32_t number)
@@ -199,6 +237,10 @@ void edge_transfer_reply(struct edge_conn *conn, uint32_t number, const struct r
     bool continues;
 
     conn->ring.open--;
+    if (transfer->is_rechecking) {
+        transfer_rechecked(conn, slot, result);
+        return;
+    }
     transfer->has_output = false;
     continues = flow_resume(&transfer->flow, result, conn->now - slot->asked);
     if (continues)

@@ -20,10 +20,19 @@ struct edge_transfer {
     bool has_output;         /* the route renders this result too, although the flow continues */
     size_t held;             /* bytes of the body that it keeps in memory */
     struct metrics *metrics; /* set by edge_call_transfer */
+    /* The stored S3 key that has authorized it, if `id` is not empty. When the lease has expired,
+     * the transfer continues only if the key still has the same entity tag. */
+    struct {
+        struct slice id;
+        uint64_t etag;
+        struct edge_lease lease;
+    } access;
     /* Private. */
     bool is_sending, is_body_complete, expects_continue;
-    size_t progress; /* bytes of the body since conn->since */
-    size_t reserved; /* bytes of the largest part of the response so far */
+    bool is_rechecking, is_rechecked; /* that key is being read; it was read for the next op */
+    uint8_t failed_rechecks;          /* in a row */
+    size_t progress;                  /* bytes of the body since conn->since */
+    size_t reserved;                  /* bytes of the largest part of the response so far */
 };
 
 /* edge_call_transfer makes the request a transfer, which has its first op or wants the body. */
@@ -54,6 +63,9 @@ struct edge_transfer *edge_transfer_reading(const struct edge_conn *conn);
 void edge_transfer_begin(struct edge_conn *conn, const struct edge_head *head);
 /* edge_transfer_read passes the input to the transfer whose body is being read. */
 enum edge_step edge_transfer_read(struct edge_conn *conn);
+/* edge_transfer_rechecks returns whether `op`, a read of the access key, precedes the next op. */
+bool edge_transfer_rechecks(const struct edge_conn *conn, struct edge_transfer *transfer,
+                            struct op *op);
 /* edge_transfer_reply handles the result of a transfer's op. */
 void edge_transfer_reply(struct edge_conn *conn, uint32_t number, const struct result *result);
 /* edge_transfer_may_run returns whether the next op of a request may start. */

@@ -502,8 +502,6 @@ bool resp_may_listen(struct resp_call *call, enum edge_scope scope);
  * rights as outside a script. call->command is NULL if it is not in the table. False: call->fault.
  */
 bool resp_may_in_script(struct resp_call *call);
-/* resp_may_hear tells whether a client that listens still may. */
-bool resp_may_hear(const struct edge_conn *conn);
 /* resp_is_delete returns whether a command name is DEL or UNLINK. */
 bool resp_is_delete(struct slice name);
 /* resp_audit_deletes audits the present command if it deletes many keys. */
@@ -871,6 +869,8 @@ resp_renderer resp_any, resp_memory, resp_transferred, resp_apart;
 /* resp_clients.c */
 resp_builder resp_client_build;
 resp_renderer resp_client;
+/* resp_only_waits returns whether a command is blocked, and can end without losing an element. */
+bool resp_only_waits(struct resp_call *call);
 /* resp_config.c */
 resp_builder resp_config_build;
 resp_renderer resp_config;

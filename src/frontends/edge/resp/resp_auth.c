@@ -44,6 +44,7 @@ enum status resp_show(struct edge_conn *conn, struct slice text)
     resp_of(conn)->is_admin = !token;
     resp_of(conn)->token = token ? token_id(token) : 0;
     conn->writer = token ? token_writer(token) : 0;
+    edge_auth_bind(conn, token);
     if (!slice_equal(token_app(token), label_slice(&resp_of(conn)->app)))
         resp_enter_app(resp_of(conn), token_app(token));
     return STATUS_OK;
@@ -61,13 +62,6 @@ bool resp_may_also(struct resp_call *call, enum edge_scope scope)
 
     return edge_auth_permits(scope, resp_scopes(call->conn, &token), call->fault) &&
            (scope != SCOPE_ADMIN || auth_knows_expiry(call, token));
-}
-
-bool resp_may_hear(const struct edge_conn *conn)
-{
-    const struct token *token;
-
-    return edge_auth_permits(SCOPE_READ, resp_scopes(conn, &token), &conn->edge->fault);
 }
 
 /* Returns whether a call is this command. A NULL subcommand stands for all. */
@@ -121,6 +115,8 @@ bool resp_may(struct resp_call *call)
 
     if (command->scope != SCOPE_NONE && !auth_knows_expiry(call, token))
         return false;
+    if (scopes != 0)
+        edge_auth_bind(call->conn, token);
     if (scopes == TOKEN_ALL)
         return true;
     if (scopes == 0)

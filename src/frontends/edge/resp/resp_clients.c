@@ -368,6 +368,14 @@ static enum resp_verdict resp_clients_kill(struct resp_call *call)
     return is_old ? resp_ok(call) : resp_reply_number(call, count);
 }
 
+bool resp_only_waits(struct resp_call *call)
+{
+    const struct resp_run *run = call->slot->is_patient ? resp_run_of(call) : NULL;
+
+    return run && run->asked == RUN_WAIT && run->ticket.flags != TICKET_LEAVES &&
+           call->slot->base.state == SLOT_OPEN;
+}
+
 /* Answers a blocked command at once. Its op only waits for a change, so nothing is taken. */
 static void clients_unblock(struct resp_call *blocked, bool is_error)
 {
@@ -402,8 +410,7 @@ static enum resp_verdict resp_clients_unblock(struct resp_call *call)
         run = blocked.slot->is_patient ? resp_run_of(&blocked) : NULL;
     }
     /* A client that is checking its keys may be taking an element, so its outcome comes first. */
-    if (run && (run->asked != RUN_WAIT || run->ticket.flags == TICKET_LEAVES ||
-                blocked.slot->base.state != SLOT_OPEN))
+    if (run && !resp_only_waits(&blocked))
         return call->conn->now - call->slot->asked < UNBLOCK_WAIT_US
                    ? RESP_OP
                    : resp_fault(call, PROBLEM_OVERLOADED,

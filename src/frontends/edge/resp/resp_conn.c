@@ -267,6 +267,26 @@ static void resp_end(struct edge_conn *conn)
         edge_conn_abort(conn);
 }
 
+/* A command in flight gets its reply, because it may have taken an element or committed a script.
+ * resp_reaches refuses its further ops. */
+static void resp_revoke(struct edge_conn *conn, bool is_final)
+{
+    bool is_idle = conn->phase != PHASE_CLOSED && edge_ring_count(&conn->ring) == 0;
+    struct resp_call call;
+
+    if (is_idle && !is_final && !conn->is_subscriber)
+        return;
+    edge_conn_close(conn);
+    resp_of(conn)->is_admin = false;
+    if (is_idle) {
+        resp_tell(conn, PROBLEM_UNAUTHENTICATED, "", "a valid token is required");
+    } else if (edge_ring_count(&conn->ring) > 0) {
+        call = resp_call_of(conn, conn->ring.head);
+        if (resp_only_waits(&call))
+            resp_interrupt(&call, "-NOAUTH a valid token is required\r\n");
+    }
+}
+
 static bool resp_wants_read(const struct edge_conn *conn)
 {
     return edge_conn_has_capacity(conn) && !resp_of(conn)->is_ended &&
@@ -397,6 +417,7 @@ const struct edge_protocol resp_protocol = {.conn_size = sizeof(struct resp),
                                             .stop = resp_stop,
                                             .open = resp_open,
                                             .close = resp_close,
+                                            .revoke = resp_revoke,
                                             .release = resp_release,
                                             .may_discard = resp_lets_go,
                                             .push = resp_message,

@@ -263,7 +263,7 @@ bool resp_message(struct edge_conn *conn, const struct result *result)
 
     if (!heard)
         return false;
-    if (result->status != STATUS_OK || !resp_may_hear(conn)) { /* lost events, or a revoked token */
+    if (result->status != STATUS_OK) { /* events were lost */
         edge_conn_abort(conn);
         return true;
     }
@@ -392,6 +392,7 @@ RESP_RENDER(resp_reset)
     resp->is_readonly = resp->is_no_evict = resp->is_no_touch = false;
     resp->token = 0;
     call->conn->writer = 0;
+    call->conn->credential = (struct edge_credential){0};
     resp_enter_app(resp, SLICE_NONE);
     EDGE_PUT(call->out, "+RESET\r\n");
     return RESP_DONE;

@@ -4,8 +4,6 @@
 
 #include "s3_impl.h"
 
-#define CACHE_MS 1000u /* so long may a revoked key still work */
-
 static struct s3_key *auth_cached(const struct s3_request *request)
 {
     struct s3_peer *peer = request->edge->states[LISTENER_S3];
@@ -56,6 +54,15 @@ static bool auth_verify(struct s3_request *request, struct s3_key *key)
     return request->then(request);
 }
 
+/* Makes the request end when its stored key is deleted or replaced. */
+static bool auth_verify_stored(struct s3_request *request, struct s3_key *key)
+{
+    request->transfer.access.id = request->signature.key_id;
+    request->transfer.access.etag = key->etag;
+    request->transfer.access.lease = key->lease;
+    return auth_verify(request, key);
+}
+
 static bool auth_decode(struct slice stored, struct s3_key *key)
 {
     json_auto_t *json = json_loadb((const char *)stored.data, stored.size, 0, NULL);
@@ -94,8 +101,9 @@ static bool auth_key_read(struct flow *flow, const struct result *result)
     if (result->value_count == 0 || result->values[0].is_tombstone ||
         !auth_decode(result->values[0].body, &request->access))
         return auth_unknown(request);
+    request->access.etag = result->values[0].etag;
     *auth_cached(request) = request->access;
-    return auth_verify(request, auth_cached(request));
+    return auth_verify_stored(request, auth_cached(request));
 }
 
 /* The access key of an application is derived from its token, and needs no read. */
@@ -115,6 +123,7 @@ static bool auth_app(struct s3_request *request, const struct token *token)
         app_s3_key(token, key->id, key->secret);
         memcpy(key->buckets, app.data, app.size);
     }
+    edge_auth_bind(request->conn, token);
     return auth_verify(request, key);
 }
 
@@ -130,10 +139,10 @@ bool s3_authenticate(struct s3_request *request, s3_stage *then)
         return auth_app(request, token);
     if (id.size > S3_KEY_SIZE_MAX || field_plain_size(id) < id.size)
         return auth_unknown(request);
-    if (s3_is(id, cached->id) && request->edge->wall_ms - cached->read_ms < CACHE_MS)
-        return auth_verify(request, cached);
+    if (s3_is(id, cached->id) && edge_lease_is_valid(request->edge, &cached->lease))
+        return auth_verify_stored(request, cached);
     memcpy(request->access.id, id.data, id.size);
-    request->access.read_ms = request->edge->wall_ms;
+    request->access.lease = edge_lease_begin(request->edge);
     s3_run_op(request, auth_key_read, OP_GET, slice_text(S3_KEYS_NAMESPACE), id);
     request->transfer.flow.op.kv.is_fresh = true;
     return true;

@@ -54,8 +54,9 @@ struct s3_key {
     char id[S3_KEY_SIZE_MAX + 1], secret[S3_KEY_SIZE_MAX + 1];
     char buckets[S3_KEY_BUCKETS_MAX * (NS_SIZE_MAX + 1)]; /* separated by spaces; empty: all */
     bool is_read_only, is_privileged;
-    bool may_erase;   /* it is privileged, or older than that right */
-    uint64_t read_ms; /* the wall clock before it was read */
+    bool may_erase; /* it is privileged, or older than that right */
+    uint64_t etag;  /* of a stored key */
+    struct edge_lease lease;
     /* The key for signatures with `scope`, which clients use for a whole day. */
     uint8_t signing[S3_SHA256_SIZE];
     char scope[128];

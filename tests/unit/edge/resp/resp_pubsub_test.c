@@ -162,10 +162,11 @@ TEST(test_channels_want_a_token_for_all_keys)
     subscribed(&client, "abc", 1);
     (void)client_take(&client);
     say(&client, &news);
-    assert_true(edge_conn_output(client.conn).size > 0);
+    assert_has(client_take(&client), "message");
     token.is_revoked = true;
     assert_int_equal(tokens_merge(tokens, &token), STATUS_OK);
     say(&client, &news);
+    assert_string_equal(client_take(&client), "-NOAUTH a valid token is required\r\n");
     assert_true(edge_conn_wants_close(client.conn));
     client_close(&client);
     tokens_delete(tokens);
