@@ -173,8 +173,7 @@ enum consistency {
 #define CONDITION_NONE_MATCH 2u
 #define CONDITION_EXISTS 4u /* If-Match: * */
 #define CONDITION_ABSENT 8u /* If-None-Match: * */
-/* Makes the other conditions atomic among the writes of a key that have this bit, also if the key
- * is not strong (node_idempotency.c). The write replaces all siblings. */
+/* With CONDITION_MATCH and no context: the write replaces all siblings, not only the named one. */
 #define CONDITION_EXCLUSIVE 16u
 #define OP_ETAGS_MAX 8
 
@@ -206,6 +205,9 @@ enum meta_tag {
      * deletes u8 | session 16 bytes, zero if none | lock delay in ms u16 | LockIndex u32 */
     META_LOCK = 17,
     /* The tag 18 belongs to rows.h, and 19 to node_record.c. */
+    /* Never stored. As the empty first field of an OP_PUT, it keeps the present value's fields of
+     * every tag that the write does not have. */
+    META_KEEP = 255,
 };
 
 /* As META_CREATED, this also means that the write created the key, although it replaces a value. */
@@ -225,9 +227,10 @@ static inline bool op_is_token(const struct dot *fence)
 
 /* --- requests */
 
-/* As kv.expires_ms of a PUT without kv.ttl_ms: the TTL of the namespace does not apply. An older
- * peer applies it, but with this time as the expiry. */
+/* Values of kv.expires_ms for a PUT without kv.ttl_ms. NEVER: the TTL of the namespace does not
+ * apply. KEPT: it applies only to a new key, and an existing key keeps its expiry. */
 #define OP_EXPIRES_NEVER UINT64_MAX
+#define OP_EXPIRES_KEPT (UINT64_MAX - 1)
 
 /* Whether a write of an eventual key only changes the expiry of the value that it has read. */
 enum op_retime {

@@ -19,7 +19,8 @@ static const struct node_outcome OUTCOME_CONTESTED = {
 static bool coord_reads_replaced(const struct node *node, const struct op *op)
 {
     if (op->kind == OP_PUT)
-        return op->kv.context.size == 0 && node_space_is_lww(node, op->ns, op->key);
+        return node_keep_is_wanted(op) ||
+               (op->kv.context.size == 0 && node_space_is_lww(node, op->ns, op->key));
     return op_is_update(op, UPDATE_FLAG) || op_is_update(op, UPDATE_REGISTER) ||
            op_is_update(op, UPDATE_MVREGISTER);
 }

@@ -110,11 +110,13 @@ static enum status coord_replace(struct node *node, struct node_task *task,
     if (op->kind == OP_DELETE && object->value_count == 0 && !context)
         return STATUS_MISSING;
     if (op->kind == OP_PUT) {
-        value.meta = op->kv.meta;
+        const struct crdt_value *old = task->coord.is_created ? NULL : &seen->values[at];
+
         value.body = op->kv.body;
         value.body_size = (uint32_t)op->kv.body.size;
-        value.expires = node_expiry(node, op);
-        node_created_keep(node, task->coord.is_created ? NULL : &seen->values[at], &value,
+        if (!node_keep_apply(node, op, old, &value))
+            return STATUS_TOO_LARGE;
+        node_created_keep(node, old, &value,
                           value.expires ? node_value_expiry(node, op->ns, node_wall_ms(node)) : 0);
         task->coord.expires = value.expires;
     } else {

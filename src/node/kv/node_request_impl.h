@@ -84,6 +84,14 @@ const struct node_outcome *node_idempotency_closes(struct node *node, struct nod
 void node_idempotency_heard(struct node *node, struct node_task *child,
                             const struct node_outcome *outcome);
 
+/* node_keep.c */
+/* Returns whether a PUT keeps the expiry or the metadata of the value that it replaces. */
+bool node_keep_is_wanted(const struct op *op);
+/* Sets the expiry and the metadata of the value that a PUT writes in place of `old`, which is NULL
+ * for a new key. False: the metadata is too large. */
+bool node_keep_apply(struct node *node, const struct op *op, const struct crdt_value *old,
+                     struct crdt_value *value);
+
 /* node_local.c */
 void node_local_owners(struct node *node, struct node_task *task,
                        const struct place_owners *owners);

@@ -198,7 +198,7 @@ uint64_t node_expiry(const struct node *node, const struct op *op)
 
     if (op->kv.ttl_ms == 0)
         return 0;
-    if (op->kv.expires_ms > 0)
+    if (op->kv.expires_ms > 0 && op->kv.expires_ms != OP_EXPIRES_KEPT)
         return op->kv.expires_ms < CRDT_EXPIRES_MAX ? op->kv.expires_ms : CRDT_EXPIRES_MAX;
     if (op->kv.ttl_ms >= CRDT_EXPIRES_MAX || now >= CRDT_EXPIRES_MAX - op->kv.ttl_ms)
         return CRDT_EXPIRES_MAX;

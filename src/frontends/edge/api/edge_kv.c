@@ -115,15 +115,22 @@ static bool edge_kv_return(struct edge_call *call)
 /* What a body is stored with: how long, and its fields. */
 static bool edge_kv_meta(struct edge_call *call)
 {
-    struct slice ttl;
+    static const uint8_t keep[] = {META_KEEP, 0, 0};
+    struct slice ttl, mark;
+    bool has_ttl = edge_query_get(call, "ttl", &ttl);
+    int headers = edge_query_choice(call, "headers", "keep");
 
-    if (edge_query_get(call, "ttl", &ttl) && slice_equal(ttl, slice_text("none")))
+    if (has_ttl && slice_equal(ttl, slice_text("none")))
         call->op->kv.expires_ms = OP_EXPIRES_NEVER;
+    else if (has_ttl && slice_equal(ttl, slice_text("keep")))
+        call->op->kv.expires_ms = OP_EXPIRES_KEPT;
     else if (!edge_query_ttl(call, &call->op->kv.ttl_ms))
         return false;
-    if (!edge_meta_encode(call, &call->slot->meta))
+    mark = edge_call_copy(call, slice_of(keep, headers == 0 ? sizeof(keep) : 0));
+    if (headers == -2 || !edge_meta_encode(call, &call->slot->meta))
         return false;
-    call->op->kv.meta = call->slot->meta;
+    call->op->kv.meta = mark.size ? slice_of(mark.data, mark.size + call->slot->meta.size)
+                                  : call->slot->meta; /* the fields follow the mark */
     call->slot->md5 = edge_call_copy(call, call->head->fields[EDGE_FIELD_CONTENT_MD5]);
     return true;
 }
