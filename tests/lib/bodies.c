@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "crdt.h"
@@ -68,6 +69,22 @@ uint64_t bodies_stored(const char *directory)
             (void)fclose(file);
     }
     return bytes;
+}
+
+bool bodies_await_length(const char *directory, uint64_t bytes)
+{
+    for (unsigned tries = 0; tries < 2000; tries++) {
+        char path[BODIES_PATH_SIZE];
+        uint64_t length = 0;
+        struct stat info;
+
+        for (unsigned i = 0; bodies_file(directory, ".vol", i, path); i++)
+            length += stat(path, &info) == 0 ? (uint64_t)info.st_size : 0;
+        if (length <= bytes)
+            return true;
+        (void)usleep(10000);
+    }
+    return false;
 }
 
 bool bodies_await(const char *directory, uint64_t bytes)

@@ -12,7 +12,10 @@ struct blob *bodies_record(struct slice row_key, uint64_t stamp, uint64_t seed, 
 bool bodies_file(const char *directory, const char *suffix, unsigned index, char *path);
 /* Returns the bytes of the blocks that are not all zero, in the volumes of a data directory. */
 uint64_t bodies_stored(const char *directory);
-/* Waits until that number is `bytes`. False: it has another value after 20 seconds. */
+/* Waits until the volumes are at most `bytes` long, holes included. False: not within 20 seconds.
+ */
+bool bodies_await_length(const char *directory, uint64_t bytes);
+/* Waits until bodies_stored is `bytes`. False: it has another value after 20 seconds. */
 bool bodies_await(const char *directory, uint64_t bytes);
 
 #endif

@@ -197,7 +197,7 @@ static void run_session(struct writer_state *state, const char *directory, uint6
         ensure(!host_storage_flush(storage));
         ensure(read(state->wake[0], bytes, sizeof bytes) > 0);
         host_storage_poll(storage, UINT32_MAX, writer_stored, state);
-        if (state->in_flight == 0 && prng_chance(&prng, 1, 4)) /* so that holes are punched */
+        if (state->in_flight == 0 && prng_chance(&prng, 1, 4)) /* so that volumes shrink */
             ensure(bodies_await(directory, large_space(batch)));
     }
     host_storage_close(storage);
@@ -620,6 +620,15 @@ static unsigned from_environment(const char *name, unsigned otherwise)
     return !text ? otherwise : (unsigned)strtoul(text, NULL, 10);
 }
 
+static unsigned count_cuts(const struct history *history)
+{
+    unsigned cuts = 0;
+
+    array_each (const struct note, op, history->ops, history->count)
+        cuts += op->kind == TRUNCATE && strstr(op->path, ".vol");
+    return cuts;
+}
+
 TEST(test_D14_images_of_power_cuts)
 {
     unsigned images = from_environment("CRASH_IMAGES", 200);
@@ -636,6 +645,7 @@ TEST(test_D14_images_of_power_cuts)
     snprintf(log, sizeof log, "%s/log", logs);
     record(work, log);
     history_read(&history, log, work);
+    assert_true(count_cuts(&history) > 0); /* volumes were rewritten */
     for (unsigned i = 0; i < images; i++) {
         char directory[SCRATCH_SIZE];
 

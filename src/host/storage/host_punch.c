@@ -6,6 +6,7 @@
 
 #define GATHER_MS 100 /* so that many extents share one sync of their volume */
 #define RETRY_MS 1000
+#define IDLE_MS 1000
 #define READERS_MS 1
 #define STEP_EXTENTS 1024u /* a stop waits for at most this many */
 
@@ -26,8 +27,9 @@ void host_punch_leave(struct host_punch *punch, unsigned group)
     punch->readers[group]--;
 }
 
-/* Returns false if the thread is to stop. The caller holds the lock. */
-static bool punch_sleep(struct host_punch *punch, long ms)
+/* Returns false if the thread is to stop. If `is_idle`, it also returns when extents are queued.
+ * The caller holds the lock. */
+static bool punch_sleep(struct host_punch *punch, long ms, bool is_idle)
 {
     struct timespec until;
 
@@ -35,10 +37,23 @@ static bool punch_sleep(struct host_punch *punch, long ms)
     until.tv_nsec += ms * 1000000;
     until.tv_sec += until.tv_nsec / 1000000000;
     until.tv_nsec %= 1000000000;
-    while (!punch->is_stopping &&
+    while (!punch->is_stopping && (!is_idle || list_is_empty(&punch->queued)) &&
            pthread_cond_timedwait(&punch->changed, &punch->lock, &until) == 0)
         continue;
     return !punch->is_stopping;
+}
+
+bool host_punch_await_readers(struct host_punch *punch)
+{
+    unsigned group = punch->group;
+    bool is_ok = true;
+
+    punch->group = !group;
+    pthread_mutex_lock(&punch->lock);
+    while (is_ok && punch->readers[group] > 0)
+        is_ok = punch_sleep(punch, READERS_MS, false);
+    pthread_mutex_unlock(&punch->lock);
+    return is_ok;
 }
 
 static int punch_compare(const void *a, const void *b)
@@ -77,8 +92,7 @@ static bool punch_step(struct host_punch *punch)
 {
     struct list step;
     uint32_t count = 0;
-    unsigned group = punch->group;
-    bool is_ok = true;
+    bool is_ok;
 
     list_init(&step);
     while (count < STEP_EXTENTS && !list_is_empty(&punch->queued)) {
@@ -87,11 +101,8 @@ static bool punch_step(struct host_punch *punch)
         count += list_entry(link, struct host_freed, link)->count;
         list_push_back(&step, link);
     }
-    punch->group = !group;
-    while (is_ok && punch->readers[group] > 0)
-        is_ok = punch_sleep(punch, READERS_MS);
     pthread_mutex_unlock(&punch->lock);
-    is_ok = is_ok && punch_all(punch->directory, &step, count);
+    is_ok = host_punch_await_readers(punch) && punch_all(punch->directory, &step, count);
     pthread_mutex_lock(&punch->lock);
     list_drain (struct host_freed, freed, &step, link)
         list_push_back(is_ok ? &punch->done : &punch->queued, &freed->link);
@@ -104,12 +115,18 @@ static void *punch_run(void *context)
 
     pthread_mutex_lock(&punch->lock);
     while (!punch->is_stopping) {
-        if (list_is_empty(&punch->queued)) {
-            pthread_cond_wait(&punch->changed, &punch->lock);
-            (void)punch_sleep(punch, GATHER_MS);
-        } else if (!punch_step(punch)) {
-            (void)punch_sleep(punch, RETRY_MS);
-        }
+        bool is_failing = !list_is_empty(&punch->queued) && !punch_step(punch);
+        host_punch_work *work = punch->is_stopping ? NULL : punch->work;
+        bool has_work;
+
+        pthread_mutex_unlock(&punch->lock);
+        has_work = work && work(punch->context);
+        pthread_mutex_lock(&punch->lock);
+        if (!has_work && is_failing)
+            (void)punch_sleep(punch, RETRY_MS, false);
+        else if (!has_work && list_is_empty(&punch->queued) && punch_sleep(punch, IDLE_MS, true) &&
+                 !list_is_empty(&punch->queued))
+            (void)punch_sleep(punch, GATHER_MS, false);
     }
     pthread_mutex_unlock(&punch->lock);
     return NULL;
@@ -122,6 +139,7 @@ enum status host_punch_start(struct host_punch *punch, const char *directory)
     list_init(&punch->queued);
     list_init(&punch->done);
     punch->is_stopping = false;
+    punch->work = NULL;
     punch->directory = directory;
     pthread_mutex_init(&punch->lock, NULL);
     pthread_condattr_init(&monotonic);
@@ -150,6 +168,24 @@ void host_punch_stop(struct host_punch *punch)
     pthread_cond_destroy(&punch->changed);
     pthread_mutex_destroy(&punch->lock);
     punch->directory = NULL;
+}
+
+void host_punch_set_work(struct host_punch *punch, host_punch_work *work, void *context)
+{
+    pthread_mutex_lock(&punch->lock);
+    punch->work = work;
+    punch->context = context;
+    pthread_mutex_unlock(&punch->lock);
+}
+
+bool host_punch_is_finished(struct host_punch *punch)
+{
+    bool is_finished;
+
+    pthread_mutex_lock(&punch->lock);
+    is_finished = list_is_empty(&punch->queued) && !list_is_empty(&punch->done);
+    pthread_mutex_unlock(&punch->lock);
+    return is_finished;
 }
 
 void host_punch_add(struct host_punch *punch, struct host_freed *freed)

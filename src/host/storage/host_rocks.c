@@ -77,6 +77,19 @@ static enum status rocks_detach(struct host_rocks *rocks, struct store_row *row)
     return status;
 }
 
+void host_rocks_put(struct host_rocks *rocks, const struct store_row *row)
+{
+    if (row->is_delete && row->family == STORE_JOURNAL)
+        rocksdb_writebatch_delete_range_cf(rocks->settings.batch, rocks->families[row->family], "",
+                                           0, (const char *)row->key.data, row->key.size);
+    if (row->is_delete)
+        rocksdb_writebatch_delete_cf(rocks->settings.batch, rocks->families[row->family],
+                                     (const char *)row->key.data, row->key.size);
+    else
+        rocks_put(rocks, row->family, row->key, row->value);
+    host_rocks_reclaim_count(rocks, row);
+}
+
 enum status host_rocks_add(struct host_rocks *rocks, struct store_row row)
 {
     enum status status = STATUS_OK;
@@ -88,30 +101,20 @@ enum status host_rocks_add(struct host_rocks *rocks, struct store_row row)
         rocks_raise_format(rocks, STORE_FORMAT_TOGETHER);
     if (row.family == STORE_SYS && slice_equal(row.key, slice_text(STORE_RESIZED_KEY)))
         rocks_raise_format(rocks, STORE_FORMAT_RESIZED);
-    if (row.is_delete && row.family == STORE_JOURNAL)
-        rocksdb_writebatch_delete_range_cf(rocks->settings.batch, rocks->families[row.family], "",
-                                           0, (const char *)row.key.data, row.key.size);
-    if (row.is_delete)
-        rocksdb_writebatch_delete_cf(rocks->settings.batch, rocks->families[row.family],
-                                     (const char *)row.key.data, row.key.size);
-    else
-        rocks_put(rocks, row.family, row.key, row.value);
-    host_rocks_reclaim_count(rocks, &row);
+    host_rocks_put(rocks, &row);
     blob_drop(&row.blob);
     return status;
 }
 
-/* Builds a batch, and syncs the bodies to which it points. Its entries of the journal become one
- * row, because each row costs an insertion into a memtable. */
+/* Adds rows to the batch. Their entries of the journal become one row, because each row costs an
+ * insertion into a memtable. */
 static enum status host_rocks_batch(struct host_rocks *rocks, const struct store_row *rows,
                                     uint32_t count)
 {
     buffer_auto journal = {.max = SIZE_MAX / 2};
     struct slice journal_key = SLICE_NONE;
     enum status status = STATUS_OK;
-    uint8_t seal[SEAL_SIZE];
 
-    rocksdb_writebatch_clear(rocks->settings.batch);
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
         if (rows[i].family != STORE_JOURNAL || rows[i].is_delete)
             status = host_rocks_add(rocks, rows[i]);
@@ -122,11 +125,19 @@ static enum status host_rocks_batch(struct host_rocks *rocks, const struct store
     }
     if (journal_key.size > 0)
         rocks_put(rocks, STORE_JOURNAL, journal_key, buffer_slice(&journal));
+    return status;
+}
+
+/* Completes the batch, and syncs the bodies to which it points. */
+static enum status host_rocks_seal(struct host_rocks *rocks)
+{
+    uint8_t seal[SEAL_SIZE];
+
     host_rocks_reclaim_save(rocks);
     bytes_store_u64(seal, rocks->mark.commit + 1);
     seal[SEAL_SIZE - 1] = rocks->format ? rocks->format : STORE_FORMAT;
     rocks_put(rocks, FAMILY_DEFAULT, slice_text(SEAL_KEY), slice_of(seal, sizeof seal));
-    return status == STATUS_OK ? host_ledger_prepare(rocks) : status;
+    return host_ledger_prepare(rocks);
 }
 
 /* The memory of a batch serves the next one: the library would double it from nothing, and copy all
@@ -145,16 +156,24 @@ static void host_rocks_batch_done(struct host_rocks *rocks)
     }
 }
 
-static enum status host_rocks_apply(void *context, const struct store_row *rows, uint32_t count)
+bool host_rocks_begin(struct host_rocks *rocks)
 {
-    struct host_rocks *rocks = context;
-    enum status status;
+    pthread_mutex_lock(&rocks->writing);
+    if (!rocks->db || atomic_load(&rocks->is_failed)) {
+        pthread_mutex_unlock(&rocks->writing);
+        return false;
+    }
+    host_rocks_count_nothing();
+    rocksdb_writebatch_clear(rocks->settings.batch);
+    return true;
+}
+
+enum status host_rocks_commit(struct host_rocks *rocks, enum status status, bool is_of_core)
+{
     char *error = NULL;
 
-    if (!rocks->db || atomic_load(&rocks->is_failed))
-        return STATUS_UNKNOWN_OUTCOME;
-    host_rocks_count_nothing();
-    status = host_rocks_batch(rocks, rows, count);
+    if (status == STATUS_OK)
+        status = host_rocks_seal(rocks);
     if (status == STATUS_OK)
         rocksdb_write(rocks->db, rocks->settings.write, rocks->settings.batch, &error);
     host_rocks_batch_done(rocks);
@@ -163,13 +182,24 @@ static enum status host_rocks_apply(void *context, const struct store_row *rows,
     if (error || status != STATUS_OK) {
         /* A batch whose sync has failed can still be there after reopening. */
         atomic_store(&rocks->is_failed, true);
-        return STATUS_UNKNOWN_OUTCOME;
+        status = STATUS_UNKNOWN_OUTCOME;
+    } else {
+        host_ledger_committed(rocks);
+        rocks->mark.commit++;
+        rocks->mark.has_lost_commits &= !is_of_core || atomic_load(&rocks->is_recovering);
+        host_rocks_mark(rocks, false);
     }
-    host_ledger_committed(rocks);
-    rocks->mark.commit++;
-    rocks->mark.has_lost_commits &= atomic_load(&rocks->is_recovering);
-    host_rocks_mark(rocks, false);
-    return STATUS_OK;
+    pthread_mutex_unlock(&rocks->writing);
+    return status;
+}
+
+static enum status host_rocks_apply(void *context, const struct store_row *rows, uint32_t count)
+{
+    struct host_rocks *rocks = context;
+
+    return host_rocks_begin(rocks)
+               ? host_rocks_commit(rocks, host_rocks_batch(rocks, rows, count), true)
+               : STATUS_UNKNOWN_OUTCOME;
 }
 
 uint64_t host_rocks_memory(struct host_rocks *rocks)

@@ -18,6 +18,7 @@
 #define SEAL_KEY "seal"
 #define SEAL_SIZE 9u /* bytes: number of the batch u64 | STORE_FORMAT u8 */
 #define HOST_RECLAIM_RECENT 256u
+#define HOST_FLUSH_SPACE (16u << 20) /* bytes of disk for the memtables and a new log */
 
 struct host_reclaim {
     uint64_t written; /* commit thread: bytes of all rows so far */
@@ -55,6 +56,12 @@ struct host_ledger {
     struct buffer freed; /* encoded extents */
 };
 
+struct host_rewrite {
+    uint32_t volume;      /* that is being rewritten; 0: none */
+    struct blob *scanned; /* the last key of the ledger that was read; NULL: the scan has ended */
+    struct buffer bodies; /* of struct rewrite_body: those that are left to move */
+};
+
 struct host_rocks {
     uint32_t magic;
     rocksdb_t *db;                                      /* owned; NULL after a failed reopening */
@@ -69,6 +76,8 @@ struct host_rocks {
     bool may_trim_log;              /* SYNCED covers the log that the last open found */
     struct host_reclaim reclaim;
     struct host_ledger ledger;
+    struct host_rewrite rewrite;
+    pthread_mutex_t writing;   /* for settings.batch, the ledger and the mark */
     unsigned misses, unprobed; /* event loop: see host_rocks_get_cached */
     struct host_mark mark;     /* as of the last commit */
     uint64_t mark_written_ms;  /* monotonic time of the last replacement */
@@ -87,8 +96,23 @@ enum status host_rocks_take_error(char *error);
 /* host_rocks_take_damage does the same, and notes damage for the next open. */
 enum status host_rocks_take_damage(struct host_rocks *rocks, char *error);
 void host_rocks_count_nothing(void);
-/* Adds a row to settings.batch. OK, or why its body could not be stored. */
+/* Locks `writing`, and starts a batch. False: the store has failed, and nothing is locked. */
+bool host_rocks_begin(struct host_rocks *rocks) MUST_USE;
+/* Durably writes the batch if building it had the `status` OK, and unlocks. OK; UNKNOWN_OUTCOME:
+ * the store has failed. `is_of_core` is false for the engine's own commits. */
+enum status host_rocks_commit(struct host_rocks *rocks, enum status status,
+                              bool is_of_core) MUST_USE;
+/* Adds a row to settings.batch as it is. */
+void host_rocks_put(struct host_rocks *rocks, const struct store_row *row);
+/* Adds a row to settings.batch, with a large body in a volume. OK, or why its body could not be
+ * stored. */
 enum status host_rocks_add(struct host_rocks *rocks, struct store_row row) MUST_USE;
+/* Makes the next opens accept SST files with damaged metadata, which then fail only the reads that
+ * need them. Such an open also ignores some I/O errors, so a strict one must have failed before. */
+static inline void host_rocks_tolerate(struct host_rocks *rocks, bool is_on)
+{
+    rocksdb_options_set_paranoid_checks(rocks->settings.plain, !is_on);
+}
 /* host_rocks_families names the column families. */
 extern const char *const host_rocks_families[FAMILIES];
 /* host_rocks_salvage copies what can be read of the store at `aside` into the one that is open and
@@ -131,9 +155,12 @@ struct host_stub {
 /* `body` is a part of `record`. NULL: no memory. */
 struct blob *host_stub_new(struct slice record, struct slice body, struct host_extent extent,
                            struct slice head);
+/* Returns a copy of a stub that points to another extent. */
+struct blob *host_stub_moved(struct slice value, struct host_extent extent);
 /* Returns false if a value is not a stub. */
 bool host_stub_decode(struct slice value, struct host_stub *stub);
-/* Returns the record, with the body from a volume in `directory`. NULL: it cannot be read now. */
+/* Returns the record, with the body from a volume in `directory`. A bad block makes the
+ * record invalid, so that the core repairs it. NULL: it cannot be read now. */
 struct blob *host_stub_load(const char *directory, const struct host_stub *stub);
 
 /* --- host_rocks_ledger.c: which extents of the volumes are in use */
@@ -147,12 +174,34 @@ void host_ledger_close(struct host_rocks *rocks);
 /* Gives a row a body, or none, with settings.batch. `old_size` is that of the body that it had. */
 enum status host_ledger_set(struct host_rocks *rocks, struct slice row_key, struct slice body,
                             struct host_extent *extent, uint32_t *old_size) MUST_USE;
+/* Returns the bytes that one commit moves, and the least garbage for which the newest volume ends.
+ */
+uint32_t host_ledger_step(const struct host_rocks *rocks);
+/* Stores a row's body again, in the newest volume, with settings.batch. */
+enum status host_ledger_move(struct host_rocks *rocks, struct slice row_key, struct slice body,
+                             struct host_extent *extent) MUST_USE;
+/* Records with settings.batch that a volume has no bodies beyond `size`. */
+void host_ledger_cut(struct host_rocks *rocks, uint32_t number, uint32_t size);
+/* Returns the volume that is most worth rewriting, or 0. Nothing is appended to it afterwards. */
+uint32_t host_ledger_choose(struct host_rocks *rocks, bool is_low);
+/* Keeps a volume from being chosen before a time. */
+void host_ledger_postpone(struct host_rocks *rocks, uint32_t number, instant until);
 /* The first is called before a batch is written, and syncs its bodies. The second is called when
  * the batch is durable. After any error, the ledger must be opened again. */
 enum status host_ledger_prepare(struct host_rocks *rocks) MUST_USE;
 void host_ledger_committed(struct host_rocks *rocks);
 
+/* --- host_rocks_rewrite.c: rewrites volumes that are mostly garbage */
+
+host_punch_work host_rewrite_step; /* its context is the struct host_rocks */
+void host_rewrite_close(struct host_rewrite *rewrite);
+
 /* --- host_rocks_reclaim.c: the thread that returns the space of deleted rows to the file system */
+
+/* These return the free bytes of the store's disk, and whether so few mean that it is nearly full.
+ */
+uint64_t host_rocks_free_space(const struct host_rocks *rocks);
+bool host_rocks_is_low(const struct host_rocks *rocks, uint64_t space);
 
 /* What the decision to start a pass depends on, in bytes. */
 struct host_reclaim_state {

@@ -9,19 +9,28 @@
  * so. After a crash, whatever lies beyond the recorded size of a volume is cut off, and the rows
  * `f` are freed again. So a crash at any step neither loses a body nor leaks its space.
  *
- * Only the commit thread calls these functions while the store is open. */
+ * While the store is open, the caller of these functions holds the lock `writing`. */
 #include <stdlib.h>
 
 #include "ensure.h"
 #include "host_rocks_impl.h"
+#include "os/host_clock.h"
 #include "os/host_secret.h"
 
 #define VOLUME_SIZE_DEFAULT (1u << 30)
 #define KEY_SIZE (1 + STORE_KEY_SIZE_MAX)
+/* A volume is rewritten when more than this part of it is garbage. So for each byte that was
+ * deleted, less than one is copied, or less than seven on a nearly full disk. */
+#define GARBAGE_PART 2u
+#define GARBAGE_PART_LOW 8u
+#define STEP_PART 256u /* of a full volume */
+/* A volume that replaces a rewritten one gets time to fill. New bodies are often soon replaced. */
+#define NEWEST_US INSTANT_S(5)
 
 struct ledger_volume {
     uint32_t number, size, used;
-    bool is_changed; /* by the batch that is being built */
+    bool is_changed;   /* by the batch that is being built */
+    instant postponed; /* it is not rewritten before this time */
 };
 
 struct ledger_body {
@@ -193,6 +202,7 @@ void host_ledger_close(struct host_rocks *rocks)
     struct host_ledger *ledger = &rocks->ledger;
 
     host_punch_stop(&ledger->punch);
+    host_rewrite_close(&rocks->rewrite);
     host_volume_close(&ledger->writer);
     ledger_forget_changes(ledger);
     buffer_close(&ledger->volumes);
@@ -242,25 +252,40 @@ static bool ledger_is_stored(const struct host_rocks *rocks, const struct ledger
     return is_equal;
 }
 
+static uint32_t ledger_limit(const struct host_rocks *rocks)
+{
+    return rocks->options.volume_size ? rocks->options.volume_size : VOLUME_SIZE_DEFAULT;
+}
+
+static struct ledger_volume *ledger_newest(const struct host_ledger *ledger)
+{
+    return ledger_count(ledger) > 0 ? &ledger_volumes(ledger)[ledger_count(ledger) - 1] : NULL;
+}
+
+/* Begins a new volume. The writer must have been synced. */
+static struct ledger_volume *ledger_add_volume(struct host_ledger *ledger)
+{
+    struct ledger_volume *last = ledger_newest(ledger);
+    struct ledger_volume next = {.number = last ? last->number + 1 : 1, .is_changed = true};
+
+    if (last)
+        last->is_changed = true; /* it may be empty, and can now be removed */
+    ledger_append(&ledger->volumes, &next, sizeof next);
+    host_volume_close(&ledger->writer);
+    return ledger_newest(ledger);
+}
+
 /* Appends a body to the newest volume, or to a new one if that is full. */
 static enum status ledger_store(struct host_rocks *rocks, struct slice body,
                                 struct host_extent *extent)
 {
     struct host_ledger *ledger = &rocks->ledger;
-    uint32_t limit = rocks->options.volume_size ? rocks->options.volume_size : VOLUME_SIZE_DEFAULT;
-    size_t count = ledger_count(ledger);
-    struct ledger_volume *last = count > 0 ? &ledger_volumes(ledger)[count - 1] : NULL;
+    struct ledger_volume *last = ledger_newest(ledger);
     enum status status = STATUS_OK;
 
-    if (!last || last->size >= limit) {
-        struct ledger_volume next = {.number = last ? last->number + 1 : 1};
-
-        if (last)
-            last->is_changed = true; /* it may be empty, and can now be removed */
-        ledger_append(&ledger->volumes, &next, sizeof next);
-        last = &ledger_volumes(ledger)[count];
+    if (!last || last->size >= ledger_limit(rocks)) {
         status = host_volume_sync(&ledger->writer);
-        host_volume_close(&ledger->writer);
+        last = ledger_add_volume(ledger);
     }
     if (status == STATUS_OK && ledger->writer.volume == 0)
         status = host_volume_open(&ledger->writer, rocks->database, last->number, last->size);
@@ -314,6 +339,67 @@ enum status host_ledger_set(struct host_rocks *rocks, struct slice row_key, stru
     if (status == STATUS_OK)
         ledger_replace(rocks, row_key, old.extent, new);
     return status;
+}
+
+/* --- rewriting volumes */
+
+uint32_t host_ledger_step(const struct host_rocks *rocks)
+{
+    return ledger_limit(rocks) / STEP_PART;
+}
+
+enum status host_ledger_move(struct host_rocks *rocks, struct slice row_key, struct slice body,
+                             struct host_extent *extent)
+{
+    struct ledger_body old;
+    enum status status = ledger_find_body(rocks, row_key, &old);
+
+    *extent = old.extent;
+    if (status == STATUS_OK)
+        status = ledger_store(rocks, body, extent);
+    if (status == STATUS_OK)
+        ledger_replace(rocks, row_key, old.extent, (struct ledger_body){*extent, old.hash});
+    return status;
+}
+
+void host_ledger_cut(struct host_rocks *rocks, uint32_t number, uint32_t size)
+{
+    struct ledger_volume *volume = ledger_find(&rocks->ledger, number);
+
+    if (!volume)
+        return;
+    volume->size = size;
+    volume->is_changed = true;
+}
+
+void host_ledger_postpone(struct host_rocks *rocks, uint32_t number, instant until)
+{
+    struct ledger_volume *volume = ledger_find(&rocks->ledger, number);
+
+    if (volume)
+        volume->postponed = until;
+}
+
+uint32_t host_ledger_choose(struct host_rocks *rocks, bool is_low)
+{
+    struct host_ledger *ledger = &rocks->ledger;
+    const struct ledger_volume *newest = ledger_newest(ledger), *best = NULL;
+    instant now = host_clock_now();
+    uint32_t number;
+
+    array_each (const struct ledger_volume, volume, ledger_volumes(ledger), ledger_count(ledger)) {
+        uint32_t garbage = volume->size > volume->used ? volume->size - volume->used : 0;
+
+        if (garbage <= volume->size / (is_low ? GARBAGE_PART_LOW : GARBAGE_PART) ||
+            now < volume->postponed || (volume == newest && garbage < host_ledger_step(rocks)))
+            continue;
+        if (!best || (uint64_t)volume->used * best->size < (uint64_t)best->used * volume->size)
+            best = volume;
+    }
+    number = best ? best->number : 0;
+    if (best && best == newest)
+        ledger_add_volume(ledger)->postponed = now + NEWEST_US;
+    return number;
 }
 
 /* --- the end of a batch */

@@ -4,7 +4,8 @@
  *   1. absolute consistency                          healthy, if the marks agree
  *   2. the same, after removing a torn last record   healthy, if the marks agree
  *   3. point in time                                 in recovery
- *   4. set the store aside, and start empty          in recovery
+ *   4. remove a damaged SST file, or copy the rest   in recovery
+ *   5. set the store aside, and start empty          in recovery
  *
  * An I/O error is never taken for damage or for a missing file. It makes the open fail. */
 #include "host_rocks_impl.h"
@@ -19,6 +20,7 @@
 #include "bounds.h"
 #include "bytes.h"
 #include "ensure.h"
+#include "host_rocks_error.h"
 #include "host_rocks_files.h"
 #include "os/host_secret.h"
 
@@ -225,6 +227,11 @@ static enum status host_rocks_steps(struct host_rocks *rocks, bool *is_recoverin
         status = host_rocks_try_twice(rocks, HOST_ROCKS_POINT_IN_TIME, detail);
     if (status != STATUS_CORRUPT)
         return status;
+    rocks->damaged_table = host_rocks_error_table(detail);
+    if (rocks->damaged_table != 0 && rocks->options.may_refill) {
+        rocks->is_damaged = true; /* host_rocks_start tries again */
+        return status;
+    }
     status = host_rocks_may_replace(rocks, detail);
     if (status == STATUS_OK)
         status = host_rocks_set_aside(rocks, rocks->database, aside, detail);
@@ -309,6 +316,18 @@ static enum status host_rocks_rebuild(struct host_rocks *rocks, const char *dama
     return status;
 }
 
+static enum status host_rocks_try_to_mend(struct host_rocks *rocks, char *detail)
+{
+    enum status status = host_rocks_try_undamaged(rocks, detail);
+
+    if (status != STATUS_CORRUPT || host_rocks_error_table(detail) == 0)
+        return status;
+    host_rocks_tolerate(rocks, true);
+    status = host_rocks_try(rocks, HOST_ROCKS_ABSOLUTE, detail);
+    host_rocks_tolerate(rocks, false);
+    return status;
+}
+
 /* Removes the damaged file from the store. Returns false if the store has to be replaced. */
 static bool host_rocks_open_mended(struct host_rocks *rocks, char *detail)
 {
@@ -319,7 +338,7 @@ static bool host_rocks_open_mended(struct host_rocks *rocks, char *detail)
     if (table == 0 || host_rocks_mark_recovery(rocks, detail) != STATUS_OK)
         return false;
     is_mended = host_rocks_settings_mend(&rocks->settings, true) == STATUS_OK &&
-                host_rocks_try_undamaged(rocks, detail) == STATUS_OK &&
+                host_rocks_try_to_mend(rocks, detail) == STATUS_OK &&
                 host_rocks_mend(rocks, table, &rows) == STATUS_OK;
     is_mended &= host_rocks_settings_mend(&rocks->settings, false) == STATUS_OK;
     host_rocks_shut(rocks);
@@ -438,12 +457,14 @@ static enum status host_rocks_start_once(struct host_rocks *rocks, bool *is_reco
         snprintf(detail, HOST_DETAIL_SIZE, "cannot start the storage threads");
         status = STATUS_MEMORY;
     }
-    if (status != STATUS_OK)
+    if (status == STATUS_OK)
+        host_punch_set_work(&rocks->ledger.punch, host_rewrite_step, rocks);
+    else
         host_rocks_shut(rocks);
     return status;
 }
 
-/* The ledger is read during the open, so damage to it is found here and not by the core. */
+/* The open reads the ledger and the metadata of SST files, so it can find damage itself. */
 static enum status host_rocks_start(struct host_rocks *rocks, bool *is_recovering, char *detail)
 {
     bool was_damaged = rocks->is_damaged;
@@ -470,6 +491,7 @@ enum status host_rocks_open(struct host_rocks **rocks, const char *directory,
     if (!new)
         return STATUS_MEMORY;
     new->magic = ROCKS_MAGIC;
+    new->writing = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
     new->options = *options;
     new->synced_fd = -1;
     snprintf(new->directory, sizeof new->directory, "%s", directory);
@@ -502,6 +524,7 @@ void host_rocks_close(struct host_rocks *rocks)
         return;
     ensure(rocks->magic == ROCKS_MAGIC);
     host_rocks_reclaim_stop(rocks);
+    host_punch_stop(&rocks->ledger.punch); /* it commits too */
     if (rocks->db && !atomic_load(&rocks->is_failed))
         host_rocks_mark(rocks, true);
     host_rocks_shut(rocks);

@@ -26,7 +26,6 @@
 #define REST_US INSTANT_S(10) /* between passes, or REST_TIMES as long as the last one took */
 #define REST_TIMES 4u
 #define COLLECTED_PART 4u       /* blob collection ends when less of the store is garbage */
-#define FLUSH_SPACE (16 * MIB)  /* the memtables and a new log */
 #define FORCE_LAST_LEVEL 3      /* BottommostLevelCompaction::kForceOptimized */
 #define UNCACHE_SIZE (64 * MIB) /* of files in one tick */
 #define TICK_NS 250000000L
@@ -93,12 +92,17 @@ bool host_rocks_reclaim_is_due(const struct host_reclaim_state *state)
 
 /* --- measuring */
 
-static uint64_t reclaim_free(const struct host_rocks *rocks)
+uint64_t host_rocks_free_space(const struct host_rocks *rocks)
 {
     struct statvfs info;
 
     return statvfs(rocks->database, &info) == 0 ? (uint64_t)info.f_bavail * info.f_frsize
                                                 : UINT64_MAX / 2;
+}
+
+bool host_rocks_is_low(const struct host_rocks *rocks, uint64_t space)
+{
+    return space < rocks->options.min_free + LOW_MARGIN;
 }
 
 static uint64_t reclaim_property(struct host_rocks *rocks, enum store_family family,
@@ -112,15 +116,13 @@ static uint64_t reclaim_property(struct host_rocks *rocks, enum store_family fam
 
 static struct host_reclaim_state reclaim_state(struct host_rocks *rocks)
 {
-    uint64_t min_free = rocks->options.min_free;
-
     return (struct host_reclaim_state){
         .deleted = rocks->reclaim.deleted,
         .replaced = rocks->reclaim.replaced,
         .size = reclaim_property(rocks, STORE_OBJ, "rocksdb.live-sst-files-size") +
                 reclaim_property(rocks, STORE_IDX, "rocksdb.live-sst-files-size") +
                 reclaim_property(rocks, STORE_OBJ, "rocksdb.live-blob-file-size"),
-        .is_low = reclaim_free(rocks) < min_free + LOW_MARGIN};
+        .is_low = host_rocks_is_low(rocks, host_rocks_free_space(rocks))};
 }
 
 /* Returns the output of the one compaction that cannot be split: of level 0 into the base level.
@@ -210,7 +212,7 @@ static void reclaim_compact(struct host_rocks *rocks, enum store_family family)
 {
     rocksdb_compactoptions_t *options = rocksdb_compactoptions_create();
 
-    reclaim_scale(rocks, reclaim_free(rocks));
+    reclaim_scale(rocks, host_rocks_free_space(rocks));
     rocksdb_compactoptions_set_exclusive_manual_compaction(options, 0);
     rocksdb_compactoptions_set_bottommost_level_compaction(options, FORCE_LAST_LEVEL);
     rocksdb_compact_range_cf_opt(rocks->db, rocks->families[family], options, NULL, 0, NULL, 0);
@@ -235,7 +237,7 @@ static bool reclaim_has_blob_garbage(struct host_rocks *rocks, bool is_thorough)
 /* The newer half of the files has little garbage after uniform updates. */
 static struct host_blob_files reclaim_next_blobs(struct host_rocks *rocks, bool is_thorough)
 {
-    uint64_t space = reclaim_free(rocks) / 4;
+    uint64_t space = host_rocks_free_space(rocks) / 4;
     uint64_t half = reclaim_property(rocks, STORE_OBJ, "rocksdb.live-blob-file-size") / 2;
 
     return host_rocks_blobs_oldest(rocks, is_thorough || space < half ? space : half);
@@ -253,7 +255,8 @@ static void reclaim_objects(struct host_rocks *rocks, bool is_thorough)
     files = reclaim_next_blobs(rocks, is_thorough);
     last = files.newest;
     while (files.oldest > done && files.oldest <= last && !rocks->reclaim.is_stopped &&
-           files.size < reclaim_free(rocks) && reclaim_has_blob_garbage(rocks, is_thorough)) {
+           files.size < host_rocks_free_space(rocks) &&
+           reclaim_has_blob_garbage(rocks, is_thorough)) {
         done = files.oldest;
         added = rocks->reclaim.blobs_added;
         host_rocks_blobs_allow(rocks, files.share);
@@ -272,7 +275,7 @@ void host_rocks_reclaim_collect(struct host_rocks *rocks)
 
     if (!state.is_low &&
         host_rocks_blobs_are_due(state.size, reclaim->blobs_left, reclaim->blobs_added) &&
-        reclaim_free(rocks) >= reclaim_first_step(rocks, &state))
+        host_rocks_free_space(rocks) >= reclaim_first_step(rocks, &state))
         reclaim_objects(rocks, false);
 }
 
@@ -280,10 +283,10 @@ void host_rocks_reclaim_pass(struct host_rocks *rocks)
 {
     struct host_reclaim_state state = reclaim_state(rocks);
 
-    if (reclaim_free(rocks) < FLUSH_SPACE)
+    if (host_rocks_free_space(rocks) < HOST_FLUSH_SPACE)
         return;
     reclaim_flush(rocks, true);
-    if (reclaim_free(rocks) < reclaim_first_step(rocks, &state))
+    if (host_rocks_free_space(rocks) < reclaim_first_step(rocks, &state))
         return;
     reclaim_objects(rocks, true);
     reclaim_compact(rocks, STORE_IDX);
@@ -357,10 +360,10 @@ static void *reclaim_run(void *context)
 
     while (reclaim_wait(&rocks->reclaim) && !rocks->is_failed) {
         struct host_reclaim_state state = reclaim_state(rocks);
-        uint64_t space = reclaim_free(rocks), rest = REST_TIMES * took;
+        uint64_t space = host_rocks_free_space(rocks), rest = REST_TIMES * took;
         instant now = host_clock_now();
 
-        if (space < FLUSH_SPACE)
+        if (space < HOST_FLUSH_SPACE)
             continue;
         if (atomic_exchange(&rocks->reclaim.is_cache_drop_due, false))
             reclaim_drop_caches(rocks);

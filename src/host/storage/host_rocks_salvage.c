@@ -205,8 +205,13 @@ enum status host_rocks_salvage(struct host_rocks *rocks, const char *aside, uint
     enum status status = salvage_open(&salvage, aside);
     char detail[HOST_DETAIL_SIZE];
 
-    if (status == STATUS_CORRUPT && host_rocks_files_probe(aside, detail) == STATUS_OK)
-        return STATUS_OK; /* nothing can be copied */
+    if (status == STATUS_CORRUPT && host_rocks_files_probe(aside, detail) == STATUS_OK) {
+        host_rocks_tolerate(rocks, true);
+        status = salvage_open(&salvage, aside);
+        host_rocks_tolerate(rocks, false);
+        if (status == STATUS_CORRUPT)
+            return STATUS_OK; /* nothing can be copied */
+    }
     if (status != STATUS_OK)
         return STATUS_IO;
     salvage.unsynced = rocksdb_writeoptions_create();

@@ -34,6 +34,15 @@ struct blob *host_stub_new(struct slice record, struct slice body, struct host_e
     return stub;
 }
 
+struct blob *host_stub_moved(struct slice value, struct host_extent extent)
+{
+    struct blob *stub = blob_keep(value);
+    struct writer out = writer_over(stub->data + MAGIC.size, HOST_EXTENT_SIZE);
+
+    host_extent_write(&out, extent);
+    return stub;
+}
+
 bool host_stub_decode(struct slice value, struct host_stub *stub)
 {
     struct reader in = reader_over(value);
@@ -53,7 +62,7 @@ struct blob *host_stub_load(const char *directory, const struct host_stub *stub)
     struct blob *record = blob_new(stub->size);
     uint8_t *body = record ? record->data + stub->before.size : NULL;
 
-    if (!body || host_volume_read(directory, stub->extent, body) != STATUS_OK) {
+    if (!body || host_volume_read(directory, stub->extent, body) == STATUS_IO) {
         blob_drop(&record);
         return NULL;
     }

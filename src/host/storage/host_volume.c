@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #define BUFFER_SIZE (2u << 20) /* a chunk of a file takes one write */
+#define READ_ATTEMPTS 3u       /* a block is bad if it fails so often */
 
 void host_extent_write(struct writer *out, struct host_extent extent)
 {
@@ -147,7 +148,7 @@ enum status host_volume_read(const char *directory, struct host_extent extent, u
 {
     int fd = volume_open(directory, extent.volume, O_RDONLY);
     bool is_ok = fd >= 0 || errno == ENOENT;
-    uint32_t done = 0;
+    uint32_t done = 0, failures = 0;
 
     if (fd >= 0) /* the next body is unrelated, so readahead would be wasted */
         (void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
@@ -156,25 +157,47 @@ enum status host_volume_read(const char *directory, struct host_extent extent, u
 
         if (got == 0)
             break;
-        is_ok = got > 0 || errno == EINTR;
+        is_ok = got > 0 || errno == EINTR || (errno == EIO && ++failures < READ_ATTEMPTS);
         done += got > 0 ? (uint32_t)got : 0;
     }
     memset(into + done, 0, extent.size - done);
-    return volume_finish(fd, is_ok) == STATUS_OK ? STATUS_OK : STATUS_IO;
+    if (volume_finish(fd, is_ok) == STATUS_OK)
+        return STATUS_OK;
+    return failures == READ_ATTEMPTS ? STATUS_CORRUPT : STATUS_IO;
+}
+
+static bool volume_write_zeros(int fd, struct host_extent extent)
+{
+    uint32_t space = host_volume_space(extent.size);
+    struct host_volume_writer writer = {.size = extent.offset + space,
+                                        .buffered = space,
+                                        .fd = fd,
+                                        .buffer = aligned_alloc(HOST_VOLUME_BLOCK, space)};
+    bool is_ok = writer.buffer != NULL;
+
+    (void)fcntl(fd, F_SETFL, O_DIRECT); /* as for appending */
+    if (is_ok) {
+        memset(writer.buffer, 0, space);
+        is_ok = volume_flush(&writer) == STATUS_OK;
+    }
+    free(writer.buffer);
+    return is_ok;
 }
 
 enum status host_volume_punch(const char *directory, const struct host_extent *extents,
                               uint32_t count)
 {
     int fd = volume_open(directory, extents->volume, O_WRONLY);
-    bool is_ok = fd >= 0;
+    struct stat info;
+    bool is_ok = fd >= 0 && fstat(fd, &info) == 0;
 
-    if (!is_ok && errno == ENOENT)
+    if (fd < 0 && errno == ENOENT)
         return STATUS_OK;
     for (uint32_t i = 0; is_ok && i < count; i++)
-        is_ok = fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, extents[i].offset,
+        is_ok = extents[i].offset >= info.st_size || /* it has been cut off */
+                fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, extents[i].offset,
                           host_volume_space(extents[i].size)) == 0 ||
-                errno == EOPNOTSUPP;
+                ((errno == EOPNOTSUPP || errno == ENOSYS) && volume_write_zeros(fd, extents[i]));
     return volume_finish(fd, is_ok && fsync(fd) == 0);
 }
 
@@ -196,6 +219,16 @@ enum status host_volume_resize(const char *directory, uint32_t volume, uint32_t 
     enum status status = volume_finish(fd, fd >= 0 && ftruncate(fd, size) == 0 && fsync(fd) == 0);
 
     return status == STATUS_OK ? host_file_sync_directory(directory) : status;
+}
+
+enum status host_volume_cut(const char *directory, uint32_t volume, uint32_t size, bool is_urgent)
+{
+    int fd = volume_open(directory, volume, O_WRONLY);
+
+    if (fd < 0 && errno == ENOENT)
+        return STATUS_OK;
+    return volume_finish(fd,
+                         fd >= 0 && ftruncate(fd, size) == 0 && (!is_urgent || syncfs(fd) == 0));
 }
 
 void host_volume_remove(const char *directory, uint32_t volume)

@@ -2,7 +2,7 @@
  *
  *   volume   A file NNNNNN.vol in the store's directory. Bodies are appended to the newest one.
  *   extent   The place of one body. It begins at a block boundary, and is never used again once a
- *            commit has pointed to it. Freeing it punches a hole into the volume.
+ *            commit has pointed to it. Freeing it erases its bytes.
  *
  * This module knows nothing of rows. host_rocks_ledger.c records which extents are in use. */
 #ifndef GOSSAMER_HOST_VOLUME_H
@@ -43,17 +43,22 @@ enum status host_volume_sync(struct host_volume_writer *writer) MUST_USE;
 void host_volume_close(struct host_volume_writer *writer);
 
 /* Reads a body. Bytes that the volume lacks are read as zeros, so that the checksum of the record
- * fails. OK, IO. Like the following functions, it may be called from any thread. */
+ * fails. OK; CORRUPT: the disk cannot read a block of it, so the rest is zeros too; IO. Like the
+ * following functions, it may be called from any thread. */
 enum status host_volume_read(const char *directory, struct host_extent extent,
                              uint8_t *into) MUST_USE;
-/* Durably frees extents of one volume, if the file system supports holes. OK, or the status of an
- * I/O error. */
+/* Durably erases extents of one volume, with holes if the file system supports them, and otherwise
+ * with zeros. OK, or the status of an I/O error. */
 enum status host_volume_punch(const char *directory, const struct host_extent *extents,
                               uint32_t count) MUST_USE;
 /* Gets the size of a volume. OK, MISSING, or the status of an I/O error. */
 enum status host_volume_size(const char *directory, uint32_t volume, uint64_t *size) MUST_USE;
 /* Cuts or extends a volume to a size, and creates it if necessary. */
 enum status host_volume_resize(const char *directory, uint32_t volume, uint32_t size) MUST_USE;
+/* Truncates a volume, if it still exists. With `is_urgent`, it syncs the file system, because btrfs
+ * and others count the space as free only after that. OK, or the status of an I/O error. */
+enum status host_volume_cut(const char *directory, uint32_t volume, uint32_t size,
+                            bool is_urgent) MUST_USE;
 void host_volume_remove(const char *directory, uint32_t volume);
 /* Removes the volumes for which `is_known` returns false. */
 void host_volume_remove_unknown(const char *directory, bool (*is_known)(void *, uint32_t volume),

@@ -1,5 +1,10 @@
 /* host_rocks_ledger_test.c: large bodies in volumes. Power cuts are in tests/store. */
+#include <errno.h>
 #include <fcntl.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "test.h"
@@ -44,7 +49,7 @@ static void end(void)
 
 static struct slice key_of(uint64_t number)
 {
-    static uint8_t room[STORE_KEY_SIZE_MAX];
+    static _Thread_local uint8_t room[STORE_KEY_SIZE_MAX];
 
     return store_key_obj(number << 40, slice_text("ns"), slice_text("key"), room);
 }
@@ -149,6 +154,136 @@ TEST(test_an_empty_volume_is_removed)
     }
     assert_false(reopen());
     assert_true(holds(4, 1, 4) && holds(5, 1, 5));
+    end();
+}
+
+#define MANY 40u
+
+static atomic_bool is_reading;
+
+/* Returns NULL if every fourth row always had its value. */
+static void *read_kept_rows(void *failure)
+{
+    for (unsigned i = 0; is_reading; i = (i + 4) % MANY)
+        if (!holds(i, 1, i))
+            return failure;
+    return NULL;
+}
+
+TEST(test_volumes_of_mostly_garbage_are_rewritten_under_a_reader)
+{
+    pthread_t reader;
+    void *failure;
+
+    begin();
+    for (unsigned i = 0; i < MANY; i++)
+        put(i, 1, i, SIZE);
+    is_reading = true;
+    assert_int_equal(pthread_create(&reader, NULL, read_kept_rows, directory), 0);
+    for (unsigned i = 0; i < MANY; i++)
+        if (i % 4 != 0)
+            put(i, 0, 0, 0);
+    assert_true(bodies_await_length(directory, MANY / 4 * SIZE));
+    is_reading = false;
+    assert_int_equal(pthread_join(reader, &failure), 0);
+    assert_null(failure);
+    assert_false(reopen());
+    expect_rows(false, 0, MANY / 4, 0);
+    for (unsigned i = 0; i < MANY; i += 4)
+        put(i, 0, 0, 0); /* the ledger must have the new extents */
+    assert_true(bodies_await_length(directory, 0));
+    end();
+}
+
+static void rewrite_by_hand(void)
+{
+    host_punch_set_work(&rocks->ledger.punch, NULL, NULL);
+    for (unsigned i = 0; i < 5; i++)
+        put(i, 1, i, SIZE);
+}
+
+static void await_freed(uint64_t used)
+{
+    for (unsigned tries = 0; rocks->ledger.used != used; tries++) {
+        assert_true(tries < 2000);
+        usleep(10000);
+        put(9, 0, 0, 0);
+    }
+}
+
+TEST(test_half_full_volumes_are_rewritten_only_on_a_nearly_full_disk)
+{
+    begin();
+    rewrite_by_hand();
+    put(0, 0, 0, 0);
+    put(1, 0, 0, 0);
+    await_freed(3 * SIZE);
+    assert_int_equal(host_ledger_choose(rocks, false), 0);
+    assert_int_equal(host_ledger_choose(rocks, true), 1);
+    end();
+}
+
+TEST(test_a_rewrite_frees_space_at_each_step_and_keeps_a_newer_value)
+{
+    uint64_t size;
+
+    begin();
+    rewrite_by_hand();
+    put(0, 0, 0, 0);
+    await_freed(4 * SIZE);
+    rocks->options.min_free = UINT64_MAX / 2;
+    assert_true(host_rewrite_step(rocks) && host_rewrite_step(rocks)); /* choose, and scan */
+    put(3, 2, 33, SIZE);
+    assert_true(host_rewrite_step(rocks)); /* it moves row 2 */
+    assert_int_equal(host_volume_size(rocks->database, 1, &size), STATUS_OK);
+    assert_int_equal(size, 2 * SIZE);
+    assert_false(reopen());
+    assert_true(holds(1, 1, 1) && holds(2, 1, 2) && holds(3, 2, 33) && holds(4, 1, 4));
+    end();
+}
+
+/* A seccomp filter applies to one thread. */
+static void *punch_without_holes(void *status)
+{
+    struct sock_filter steps[] = {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 0),
+                                  BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_fallocate, 0, 1),
+                                  BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EOPNOTSUPP),
+                                  BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)};
+    const struct host_extent extents[] = {{1, 0, SIZE}, {1, 9 * SIZE, SIZE}};
+
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) == 0 &&
+        prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &(struct sock_fprog){4, steps}) == 0)
+        *(enum status *)status = host_volume_punch(rocks->database, extents, 2);
+    return NULL;
+}
+
+TEST(test_a_freed_body_is_erased_on_a_file_system_without_holes)
+{
+    enum status status = STATUS_UNSUPPORTED;
+    pthread_t thread;
+
+    begin();
+    put(1, 1, 1, SIZE);
+    put(2, 1, 2, SIZE);
+    assert_int_equal(pthread_create(&thread, NULL, punch_without_holes, &status), 0);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    assert_int_equal(status, STATUS_OK);
+    assert_int_equal(bodies_stored(directory), SIZE);
+    assert_true(bodies_await_length(directory, 2 * SIZE) && holds(2, 1, 2));
+    end();
+}
+
+TEST(test_an_unreadable_block_damages_only_its_row)
+{
+    char path[HOST_PATH_SIZE];
+
+    begin();
+    rewrite_by_hand();
+    put(5, 1, 5, 100);
+    /* The first page of a process is not mapped, so reading it fails with EIO. */
+    assert_int_equal(unlink(host_file_path(path, directory, "db/000002.vol")), 0);
+    assert_int_equal(symlink("/proc/self/mem", path), 0);
+    expect_rows(false, 0, 5, 1);
     end();
 }
 

@@ -68,8 +68,8 @@ static void make(const char *directory, unsigned class)
     host_rocks_close(rocks);
 }
 
-/* Flips a bit in the middle of the largest table. */
-static void rot(const char *directory)
+/* Flips a bit of the largest table, in the middle or in its footer. */
+static void rot_at(const char *directory, bool is_footer)
 {
     char path[HOST_PATH_SIZE], largest[HOST_PATH_SIZE] = "";
     struct dirent *entry;
@@ -93,11 +93,16 @@ static void rot(const char *directory)
     assert_true(size > 100000);
     file = fopen(largest, "r+e");
     assert_non_null(file);
-    assert_int_equal(fseek(file, size / 2, SEEK_SET), 0);
+    assert_int_equal(fseek(file, is_footer ? size - 1 : size / 2, SEEK_SET), 0);
     byte = fgetc(file);
-    assert_int_equal(fseek(file, size / 2, SEEK_SET), 0);
+    assert_int_equal(fseek(file, -1, SEEK_CUR), 0);
     assert_true(fputc(byte ^ 1, file) != EOF);
     assert_int_equal(fclose(file), 0);
+}
+
+static void rot(const char *directory)
+{
+    rot_at(directory, false);
 }
 
 static bool count_row(void *context, const struct store_row *row)
@@ -199,6 +204,38 @@ static void put_sys(const struct store *store, const char *name, size_t size)
     row.value = blob_slice(record);
     assert_int_equal(store->apply(store->context, &row, 1), STATUS_OK);
     blob_drop(&record);
+}
+
+/* The rows of the two classes are in different files. One in level 0 may have replaced any row. */
+TEST(test_a_file_with_damaged_metadata_costs_only_its_range)
+{
+    for (int is_compacted = 0; is_compacted <= 1; is_compacted++) {
+        char directory[SCRATCH_SIZE];
+        struct host_rocks *rocks;
+        bool is_recovering;
+        struct store store;
+        unsigned rows;
+
+        scratch_make(directory);
+        make(directory, 0);
+        rocks = open_in(directory, &is_recovering);
+        if (is_compacted)
+            rocksdb_compact_range_cf(rocks->db, rocks->families[STORE_OBJ], NULL, 0, NULL, 0);
+        store = host_rocks_ports_blocking(rocks);
+        put(&store, 1, 0, BATCH);
+        put_sys(&store, "token/a", 10);
+        host_rocks_close(rocks);
+        rot_at(directory, true);
+        rocks = open_in(directory, &is_recovering);
+        assert_true(is_recovering && host_rocks_has_lost_commits(rocks));
+        store = host_rocks_ports_blocking(rocks);
+        assert_int_equal(count(&store, STORE_OBJ, &rows), STATUS_END);
+        assert_int_equal(rows, is_compacted ? BATCH : 0);
+        assert_int_equal(count(&store, STORE_SYS, &rows), STATUS_END);
+        assert_int_equal(rows, 1);
+        host_rocks_close(rocks);
+        scratch_remove(directory);
+    }
 }
 
 static void expect_lists_to_be_kept(const char *const large[3])
