@@ -149,6 +149,7 @@ struct route {
 
     bool is_https;            /* the cluster obtains a certificate for `host`, an exact DNS name */
     bool redirects_to_https;  /* requests without TLS are redirected to HTTPS */
+    bool allows_http;         /* they are not, even if another route of the host redirects */
     bool strips_prefix;       /* `path` is removed from the request before it is forwarded */
     bool compresses;          /* responses are compressed if the client accepts that */
     uint16_t https_port;      /* the port in that redirect; 0: the port of proxy.tls_listen */
@@ -179,6 +180,12 @@ struct route route_read(const struct service *record);
  * it. Returns true if the path is ambiguous: servers disagree about what one of its ".." removes.
  */
 bool route_path_normalize(struct slice target, bool keeps_parents, struct writer *out);
+/* route_host_matches returns whether the host of a route, which may be a wildcard, covers `host`.
+ */
+bool route_host_matches(struct slice pattern, struct slice host);
+/* route_path_matches does the same for normalized paths: "/api" covers "/api/x", but not "/apis".
+ */
+bool route_path_matches(struct slice prefix, struct slice path);
 /* route_policy_text names a policy; route_policy_read finds it: false, there is none. */
 const char *route_policy_text(enum route_policy policy);
 bool route_policy_read(struct slice text, enum route_policy *policy);

@@ -319,6 +319,9 @@ def services(call: Checker) -> None:
         "backend_ca": certificates(call)})
     call("PUT /v1/routes/moved", {"host": "old.example", "redirect": "https://new.example",
                                   "redirect_status": 301})
+    for _ in range(2):
+        call("PATCH /v1/routes/patched", {"service": "shop", "host": "patched.example"})
+        call("PATCH /v1/services/patched/patched-1", {"weight": 2})
     call(f"PUT {instance}/health?state=passing")
     call(f"PUT {instance}/load", {"load": 75})
     for method in ("POST", "DELETE"):

@@ -25,7 +25,7 @@ static void fuzz_path(struct slice target)
     ensure(!is_again_ambiguous);
     if (proxy_path_is_below(prefix, target) && !is_ambiguous && text_is_alnum(prefix, "/-_") &&
         !fuzz_find(prefix, "//"))
-        ensure(proxy_path_matches(prefix, lenient));
+        ensure(route_path_matches(prefix, lenient));
 }
 
 /* The field Retry-After, a newline and the renewal information of an ACME server. Whatever it

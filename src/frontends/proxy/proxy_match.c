@@ -10,28 +10,6 @@ static bool is_same_ignoring_case(const uint8_t *a, const uint8_t *b, size_t siz
     return strncasecmp((const char *)a, (const char *)b, size) == 0;
 }
 
-static bool host_matches(struct slice pattern, struct slice host)
-{
-    size_t size = pattern.size;
-
-    if (size == 0)
-        return true;
-    if (pattern.data[0] == '*') { /* "*.example": ".example" and something before it */
-        size--;
-        return host.size > size &&
-               is_same_ignoring_case(pattern.data + 1, host.data + host.size - size, size);
-    }
-    return size == host.size && is_same_ignoring_case(pattern.data, host.data, size);
-}
-
-/* "/api" is a prefix of "/api" and "/api/x", not of "/apis". */
-bool proxy_path_matches(struct slice prefix, struct slice path)
-{
-    return prefix.size <= 1 || (slice_has_prefix(path, prefix) &&
-                                (path.size == prefix.size || prefix.data[prefix.size - 1] == '/' ||
-                                 path.data[prefix.size] == '/'));
-}
-
 static const struct proxy_route *route_named(const struct proxy *proxy, uint64_t name)
 {
     for (uint32_t i = 0; i < proxy->route_count; i++)
@@ -43,7 +21,7 @@ static const struct proxy_route *route_named(const struct proxy *proxy, uint64_t
 /* A redirect does not apply to its own destination, which would loop. */
 static bool route_matches(const struct proxy_route *route, struct slice host, struct slice path)
 {
-    return proxy_path_matches(blob_slice(route->path), path) &&
+    return route_path_matches(blob_slice(route->path), path) &&
            !proxy_redirect_covers(route, host, path);
 }
 
@@ -63,7 +41,7 @@ static const struct proxy_route *route_find(const struct proxy *proxy, struct sl
     const struct proxy_route *folder = NULL;
 
     array_each (const struct proxy_route, route, proxy->routes, proxy->route_count) {
-        if (!host_matches(route->route.host, host))
+        if (!route_host_matches(route->route.host, host))
             continue;
         if (route_matches(route, host, path))
             return folder && blob_slice(route->path).size < path.size ? folder : route;
@@ -139,7 +117,7 @@ static const struct proxy_route *route_find_strictly(const struct proxy *proxy, 
     if (usual && route_lacks_slash(usual, normal) && proxy_path_is_below(normal, target))
         return usual;
     array_each (const struct proxy_route, route, proxy->routes, proxy->route_count)
-        if (host_matches(route->route.host, host) &&
+        if (route_host_matches(route->route.host, host) &&
             proxy_path_is_below(blob_slice(route->path), target) &&
             (!route->destination || route_matches(route, host, normal)))
             return route;
@@ -217,7 +195,7 @@ bool proxy_routes_visit(const struct proxy *proxy, struct proxy_head *head,
     array_each (const struct proxy_route, other, proxy->routes, proxy->route_count) {
         if (other == own || (other->service != own->service && other != sent.route) ||
             !(search->is_for_restrictions ? other->is_restricted : other->route.rate > 0) ||
-            !host_matches(other->route.host, host))
+            !route_host_matches(other->route.host, host))
             continue;
         if ((is_any || alias_matches(search, &sent, other) ||
              (stripped.normal.size > 0 && blob_slice(other->path).size > 1 &&

@@ -266,8 +266,6 @@ struct slice proxy_path_lenient(struct slice target, uint8_t buffer[PROXY_HEAD_M
 
 /* --- proxy_match.c */
 
-/* Whether a normalized path is the path of a route, or lies below it. */
-bool proxy_path_matches(struct slice prefix, struct slice path);
 /* The route of a request, which the head remembers; NULL: there is none. */
 const struct proxy_route *proxy_route_of(const struct proxy *proxy, struct proxy_head *head);
 /* Which other routes to visit. For restricted routes, every ".." makes a path ambiguous, because an

@@ -163,7 +163,7 @@ static struct slice redirect_target(struct slice url)
 
 bool proxy_redirect_covers(const struct proxy_route *route, struct slice host, struct slice path)
 {
-    return route->destination && proxy_path_matches(blob_slice(route->destination), path) &&
+    return route->destination && route_path_matches(blob_slice(route->destination), path) &&
            (route->route.redirect.data[0] == '/' ||
             service_name_compare(redirect_authority(route->route.redirect), host) == 0);
 }
@@ -178,7 +178,7 @@ bool proxy_redirect_prepare(struct proxy_route *route)
     (void)route_path_normalize(redirect_target(route->route.redirect), false, &out);
     path = writer_done(&out);
     /* An absolute URL with the route's own path can still change the scheme. */
-    if (path.size == 0 || !proxy_path_matches(own, path) ||
+    if (path.size == 0 || !route_path_matches(own, path) ||
         (path.size == own.size && route->route.redirect.data[0] != '/'))
         return true;
     if (path.size > own.size + 1 && path.data[path.size - 1] == '/' &&

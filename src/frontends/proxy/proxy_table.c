@@ -233,6 +233,30 @@ static bool table_add_services(struct proxy *proxy, instant now)
     return true;
 }
 
+/* A route without an HTTPS option of its own redirects to HTTPS if another route of its host does.
+ * A route for a path also follows the wildcard routes that serve the rest of its host. */
+static void table_share_redirects(struct proxy *proxy)
+{
+    array_each (struct proxy_route, route, proxy->routes, proxy->route_count) {
+        struct route *own = &route->route;
+        bool follows_wildcard = own->path.size > 1;
+
+        if (own->is_https || own->allows_http || own->redirects_to_https || own->port > 0)
+            continue;
+        array_each (const struct proxy_route, other, proxy->routes, proxy->route_count) {
+            if (other->route.redirects_to_https &&
+                (slice_equal(other->route.host, own->host) ||
+                 (follows_wildcard && route_host_matches(other->route.host, own->host)))) {
+                own->redirects_to_https = route->has_options = true;
+                own->https_port = other->route.https_port;
+                break;
+            }
+            follows_wildcard &=
+                other->route.path.size > 1 || !route_host_matches(other->route.host, own->host);
+        }
+    }
+}
+
 static bool table_make(struct proxy *proxy, instant now)
 {
     uint32_t count = catalog_routes(proxy->catalog);
@@ -247,6 +271,7 @@ static bool table_make(struct proxy *proxy, instant now)
     if (!table_add_services(proxy, now))
         return false;
     qsort(proxy->routes, count, sizeof(*proxy->routes), route_compare);
+    table_share_redirects(proxy);
     return true;
 }
 

@@ -441,6 +441,10 @@ static enum status service_route(struct node *node, const struct op *op,
     *is_created = !known || known->flags & SERVICE_GONE;
     if (node_clock_check(node, op) != STATUS_OK)
         return STATUS_UNREACHABLE;
+    if (op->service.known_change && !node_knows_services(node))
+        return STATUS_NOT_READY; /* the route that the patch means may still be unknown here */
+    if (op->service.known_change && op->service.known_change != (known ? known->stamp : 1))
+        return STATUS_PRECONDITION;
     if (!op->service.is_enabled && *is_created)
         return STATUS_MISSING;
     if (!op->service.is_enabled)

@@ -43,6 +43,7 @@ static const struct option_field {
     {"timeout", offsetof(struct route, timeout_ms), OPTION_U32, true},
     {"connect-timeout", offsetof(struct route, connect_timeout_ms), OPTION_U32, true},
     {"https-redirect", offsetof(struct route, redirects_to_https), OPTION_FLAG, false},
+    {"plain-http", offsetof(struct route, allows_http), OPTION_FLAG, false},
     {"https-port", offsetof(struct route, https_port), OPTION_U16, true},
     {"strip", offsetof(struct route, strips_prefix), OPTION_FLAG, false},
     {"redirect", offsetof(struct route, redirect), OPTION_TEXT, false},
@@ -226,4 +227,23 @@ struct route route_read(const struct service *record)
     for (size_t i = 1; i < route.host.size && route.host.data[0] == ':'; i++)
         route.port = (uint16_t)(route.port * 10 + route.host.data[i] - '0');
     return route;
+}
+
+bool route_host_matches(struct slice pattern, struct slice host)
+{
+    if (pattern.size > 0 && pattern.data[0] == '*') {
+        pattern = slice_of(pattern.data + 1, pattern.size - 1);
+        if (host.size <= pattern.size)
+            return false;
+        host = slice_of(host.data + host.size - pattern.size, pattern.size);
+    }
+    return pattern.size == 0 ||
+           (pattern.size == host.size && service_name_compare(pattern, host) == 0);
+}
+
+bool route_path_matches(struct slice prefix, struct slice path)
+{
+    return prefix.size <= 1 || (slice_has_prefix(path, prefix) &&
+                                (path.size == prefix.size || prefix.data[prefix.size - 1] == '/' ||
+                                 path.data[prefix.size] == '/'));
 }

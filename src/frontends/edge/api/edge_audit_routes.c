@@ -35,6 +35,7 @@ static const struct {
     {"/v1/s3/buckets/{ns}/policy", EDGE_DELETE, "bucket.policy"},
     {"/v1/s3/buckets/{ns}/lock", EDGE_PUT, "bucket.object-lock"},
     {"/v1/routes/{id}", EDGE_PUT, "route.set"},
+    {"/v1/routes/{id}", EDGE_PATCH, "route.set"},
     {"/v1/routes/{id}", EDGE_DELETE, "route.remove"},
     {"/v1/certificates", EDGE_POST, "certificate.add"},
     {"/v1/certificates/{name}", EDGE_DELETE, "certificate.remove"},

@@ -161,6 +161,15 @@ static const char *proxy_text(const char *name, struct slice text, struct route 
     return NULL;
 }
 
+/* Returns whether a field is an option, which null removes. */
+static bool proxy_is_optional(const char *name)
+{
+    return edge_proxy_option_is(name) ||
+           edge_words_have("policy key reads writes rate burst max_requests cache_bytes "
+                           "proxy_protocol sticky hedge",
+                           slice_text(name));
+}
+
 static const char *proxy_field(const char *name, const json_t *value, struct route *route)
 {
     static const char *const texts[] = {"host", "rate",  "policy", "service",   "path",
@@ -215,15 +224,14 @@ static const char *proxy_clash(const struct route *route)
     return route->burst > 0 && route->rate == 0 ? "burst requires rate" : NULL;
 }
 
-static bool proxy_is_same_path(struct slice a, struct slice b)
+/* Returns whether the path `outer` covers `inner`. */
+static bool proxy_path_covers(struct slice outer, struct slice inner)
 {
-    uint8_t buffers[2][ROUTE_TEXT_MAX];
-    struct writer one = writer_over(buffers[0], ROUTE_TEXT_MAX);
-    struct writer other = writer_over(buffers[1], ROUTE_TEXT_MAX);
+    struct writer one = writer_local(ROUTE_TEXT_MAX), other = writer_local(ROUTE_TEXT_MAX);
 
-    (void)route_path_normalize(a, false, &one);
-    (void)route_path_normalize(b, false, &other);
-    return slice_equal(slice_of(one.data, one.size), slice_of(other.data, other.size));
+    (void)route_path_normalize(outer, false, &one);
+    (void)route_path_normalize(inner, false, &other);
+    return route_path_matches(writer_done(&one), writer_done(&other));
 }
 
 static struct slice proxy_without_dot(struct slice host)
@@ -231,72 +239,66 @@ static struct slice proxy_without_dot(struct slice host)
     return slice_of(host.data, host.size - (host.size > 1 && host.data[host.size - 1] == '.'));
 }
 
-/* Another route of the same requests; NULL: there is none. */
-static const struct catalog_instance *proxy_other(const struct edge_call *call,
-                                                  const struct route *route)
+/* Returns the route that serves the host and path of `route` so far, or NULL. A wildcard route
+ * counts only if it has the same service or `route` takes over only a path. */
+static const struct catalog_instance *proxy_serving(const struct edge_call *call,
+                                                    const struct route *route)
 {
     const struct catalog *catalog = call->edge->config.catalog;
+    const struct catalog_instance *found = NULL;
+    struct slice host = proxy_without_dot(route->host);
+    size_t best = 0;
 
     for (uint32_t i = 0; catalog && i < catalog_routes(catalog); i++) {
-        const struct catalog_instance *instance = catalog_route(catalog, i);
-        struct route known = route_read(&instance->service);
+        struct route known = route_read(&catalog_route(catalog, i)->service);
+        struct slice pattern = proxy_without_dot(known.host);
+        bool is_same = slice_equal(pattern, host);
+        size_t rank = (is_same ? ROUTE_TEXT_MAX + 1 : pattern.size) << 16 | known.path.size;
 
-        if (!slice_equal(instance->id, call->op->service.id) &&
-            slice_equal(proxy_without_dot(known.host), proxy_without_dot(route->host)) &&
-            proxy_is_same_path(known.path, route->path))
-            return instance;
+        if (rank > best && proxy_path_covers(known.path, route->path) &&
+            (is_same || (route->port == 0 && route_host_matches(pattern, host) &&
+                         (route->path.size > 1 ||
+                          service_name_compare(known.service, route->service) == 0)))) {
+            found = catalog_route(catalog, i);
+            best = rank;
+        }
     }
-    return NULL;
+    return found;
 }
 
-enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
+/* Refuses a route that duplicates another one, or that takes over requests from a route with access
+ * rules and does not say what becomes of those. */
+static bool proxy_may_take_over(struct edge_call *call, const struct route *route,
+                                const json_t *json)
 {
-    json_auto_t *json = edge_json_read(call, body); /* the route points into it */
-    json_t *value;
-    struct route route = {.path = slice_text("/")};
-    struct buffer *echo = &call->slot->base.body;
-    struct edge_proxy_lists lists = {0};
-    struct writer out = writer_local(SERVICE_RECORD_MAX);
-    const char *name, *wrong, *clash;
-    const struct catalog_instance *other;
-    char field[40], port[8], id[SERVICE_ID_MAX + 1];
+    const struct catalog_instance *other = proxy_serving(call, route);
+    const char *rule;
+    char id[SERVICE_ID_MAX + 1];
+    struct route known;
 
-    if (!json)
-        return VERDICT_FAULT;
-    json_object_foreach (json, name, value) {
-        wrong = edge_proxy_option_is(name) ? edge_proxy_option_read(name, value, &route, &lists)
-                                           : proxy_field(name, value, &route);
-        if (wrong)
-            return edge_call_fault(call, PROBLEM_BAD_REQUEST, "the field \"",
-                                   edge_text_copy(field, sizeof field, slice_text(name)),
-                                   "\" must be ", wrong);
-    }
-    clash = route.deployment.size > 0 ? proxy_site(&route, json_object_get(json, "host")) : NULL;
-    clash = clash ? clash : edge_proxy_options_finish(json, &route);
-    clash = clash ? clash : proxy_clash(&route);
-    if (route.port > 0) {
-        (void)snprintf(port, sizeof port, ":%u", route.port);
-        route.host = slice_text(port); /* so that it differs from others, and is none of HTTP */
-    }
-    route_write(&route, &out);
-    other = proxy_other(call, &route);
-    if (clash)
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, clash);
-    if (other && !call->slot->is_dry_run)
-        return edge_call_fault(call, PROBLEM_CONFLICT, "the route \"",
-                               edge_text_copy(id, sizeof id, other->id),
-                               "\" has this host and path: change or remove that route");
-    if (out.is_full)
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "a route is limited to 15 KiB");
-    if (!buffer_append(echo, out.data, out.size))
-        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
-    call->op->service.record = slice_of(echo->data, echo->size);
-    return VERDICT_OP;
+    if (!other || call->slot->is_dry_run || slice_equal(other->id, call->op->service.id))
+        return true;
+    known = route_read(&other->service);
+    edge_text_copy(id, sizeof id, other->id);
+    if (slice_equal(proxy_without_dot(known.host), proxy_without_dot(route->host)) &&
+        proxy_path_covers(route->path, known.path))
+        return edge_refuse(call->fault, PROBLEM_CONFLICT, "the route \"", id,
+                           "\" has this host and path: change or remove that route");
+    rule = known.users.size > 0 && !json_object_get(json, "basic_auth") ? "basic_auth"
+           : known.allow.size > 0 && !json_object_get(json, "allow")    ? "allow"
+           : known.deny.size > 0 && !json_object_get(json, "deny")      ? "deny"
+                                                                        : NULL;
+    if (!rule)
+        return true;
+    (void)edge_refuse(call->fault, PROBLEM_CONFLICT, "the route \"", id,
+                      "\" protects this path with `", rule, "`, and the new route would open it");
+    edge_fault_hint(call->fault,
+                    "set that option for the new route too; to open the path, pass `--unset ", rule,
+                    "` (in JSON, set the field to null)", NULL);
+    return false;
 }
 
-/* --- answers */
-
-static json_t *proxy_json(const struct edge_answer *answer, const struct catalog_instance *instance)
+static json_t *proxy_json(const struct catalog_instance *instance, bool shows_secrets)
 {
     struct route route = route_read(&instance->service);
     json_t *object = json_object();
@@ -334,9 +336,137 @@ static json_t *proxy_json(const struct edge_answer *answer, const struct catalog
     if (route.is_hedged)
         edge_json_put(object, "hedge", json_true());
     edge_json_put(object, "sticky", json_boolean(route.is_sticky));
-    edge_proxy_options_put(&route, answer->slot->has_values, object);
+    edge_proxy_options_put(&route, shows_secrets, object);
     return object;
 }
+
+/* --- PATCH */
+
+/* Adds the stored headers that a patch does not name, and removes those that it sets to null. */
+static void proxy_keep_headers(json_t *stored, json_t *headers)
+{
+    const char *name, *other;
+    json_t *value, *given;
+    void *next;
+
+    json_object_foreach (stored, name, value) {
+        bool is_named = false;
+
+        json_object_foreach (headers, other, given)
+            is_named |= service_name_compare(slice_text(name), slice_text(other)) == 0;
+        if (!is_named)
+            (void)json_object_set(headers, name, value);
+    }
+    json_object_foreach_safe (headers, next, name, value) {
+        if (json_is_null(value))
+            (void)json_object_del(headers, name);
+    }
+}
+
+/* Removes the stored fields that a patch makes meaningless, or that only show a default. */
+static void proxy_drop_dependents(json_t *stored, const struct route *route, const json_t *patch)
+{
+    static const char *const needs[][2] = {
+        {"https_redirect", "https"},      {"https_port", "https"},
+        {"https_port", "https_redirect"}, {"burst", "rate"},
+        {"redirect_status", "redirect"},  {"backend_name", "backend_tls"},
+        {"backend_ca", "backend_tls"}};
+
+    for (size_t i = 0; i < sizeof needs / sizeof needs[0]; i++) {
+        const json_t *value = json_object_get(patch, needs[i][1]);
+
+        if (json_is_null(value) || json_is_false(value))
+            (void)json_object_del(stored, needs[i][0]);
+    }
+    if (json_object_get(patch, "rate") &&
+        (route->burst == route->rate || route->burst * 60 == route->rate))
+        (void)json_object_del(stored, "burst");
+    if (json_is_true(json_object_get(patch, "https")) && route->allows_http)
+        (void)json_object_del(stored, "https_redirect");
+    if (json_is_string(json_object_get(patch, "redirect")) || route->redirect.size > 0)
+        (void)json_object_del(stored, "service");
+    if (json_object_get(patch, "service")) {
+        (void)json_object_del(stored, "redirect");
+        (void)json_object_del(stored, "redirect_status");
+    }
+    (void)json_object_del(stored, "id");
+}
+
+/* Completes a patch with the stored fields. The node refuses it if the route changes meanwhile. */
+static bool proxy_keep_fields(struct edge_call *call, json_t *patch)
+{
+    static const char *const lists[] = {"request_headers", "response_headers"};
+    const struct catalog *catalog = call->edge->config.catalog;
+    const struct catalog_instance *known =
+        catalog ? catalog_find(catalog, ROUTE_HOME, call->op->service.id) : NULL;
+    json_auto_t *stored = NULL;
+    struct route route;
+
+    call->op->service.known_change = known ? known->stamp : 1;
+    if (!known || known->flags & SERVICE_GONE)
+        return true;
+    route = route_read(&known->service);
+    stored = proxy_json(known, true);
+    proxy_drop_dependents(stored, &route, patch);
+    for (size_t i = 0; i < 2; i++) {
+        json_t *headers = json_object_get(patch, lists[i]);
+
+        proxy_keep_headers(json_object_get(stored, lists[i]), headers);
+        if (json_is_object(headers) && json_object_size(headers) == 0)
+            (void)json_object_set_new(patch, lists[i], json_null());
+    }
+    return json_object_update_missing(patch, stored) == 0 ||
+           edge_refuse(call->fault, PROBLEM_OVERLOADED, "out of memory");
+}
+
+/* --- the whole body. A field that is null is not set. */
+
+enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
+{
+    json_auto_t *given = edge_json_read(call, body); /* the route points into it */
+    json_auto_t *json = json_object();
+    json_t *value;
+    struct route route = {.path = slice_text("/")};
+    struct buffer *echo = &call->slot->base.body;
+    struct edge_proxy_lists lists = {0};
+    struct writer out = writer_local(SERVICE_RECORD_MAX);
+    const char *name, *wrong, *clash;
+    char field[40], port[8];
+
+    if (!given || (call->slot->route->methods == EDGE_PATCH && !proxy_keep_fields(call, given)))
+        return VERDICT_FAULT;
+    json_object_foreach (given, name, value) {
+        if (json_is_null(value) && proxy_is_optional(name))
+            continue;
+        (void)json_object_set(json, name, value);
+        wrong = edge_proxy_option_is(name) ? edge_proxy_option_read(name, value, &route, &lists)
+                                           : proxy_field(name, value, &route);
+        if (wrong)
+            return edge_call_fault(call, PROBLEM_BAD_REQUEST, "the field \"",
+                                   edge_text_copy(field, sizeof field, slice_text(name)),
+                                   "\" must be ", wrong);
+    }
+    clash = route.deployment.size > 0 ? proxy_site(&route, json_object_get(json, "host")) : NULL;
+    clash = clash ? clash : edge_proxy_options_finish(json, &route);
+    clash = clash ? clash : proxy_clash(&route);
+    if (route.port > 0) {
+        (void)snprintf(port, sizeof port, ":%u", route.port);
+        route.host = slice_text(port); /* so that it differs from others, and is none of HTTP */
+    }
+    route_write(&route, &out);
+    if (clash)
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, clash);
+    if (!proxy_may_take_over(call, &route, given))
+        return VERDICT_FAULT;
+    if (out.is_full)
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "a route is limited to 15 KiB");
+    if (!buffer_append(echo, out.data, out.size))
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
+    call->op->service.record = slice_of(echo->data, echo->size);
+    return VERDICT_OP;
+}
+
+/* --- answers */
 
 /* Shows the record that the request would have stored. */
 static void proxy_dry_run_reply(struct edge_answer *answer)
@@ -345,7 +475,7 @@ static void proxy_dry_run_reply(struct edge_answer *answer)
     struct catalog_instance instance = {.id = answer->slot->key};
     bool is_valid = service_read(slice_of(record->data, record->size), &instance.service);
 
-    edge_json_reply(answer, 200, NULL, is_valid ? proxy_json(answer, &instance) : NULL);
+    edge_json_reply(answer, 200, NULL, is_valid ? proxy_json(&instance, true) : NULL);
 }
 
 void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
@@ -364,10 +494,13 @@ void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
         if (result->status == STATUS_FULL)
             edge_fault_set(&fault, PROBLEM_CONFLICT,
                            "the cluster has 1024 routes, which is the limit", NULL);
+        if (result->status == STATUS_PRECONDITION)
+            edge_fault_set(&fault, PROBLEM_CONFLICT,
+                           "another request has just changed this route; repeat this one", NULL);
         edge_answer_fault(answer, &fault, result);
     } else if (instance) {
         edge_json_reply(answer, result->is_created ? 201 : 200, result,
-                        proxy_json(answer, instance));
+                        proxy_json(instance, answer->slot->has_values));
     } else if (result->status == STATUS_MISSING || answer->slot->route->methods & EDGE_SAFE) {
         edge_answer_problem(answer, result, PROBLEM_NOT_FOUND, "there is no route with this id",
                             "`GET /v1/routes` lists all routes");
@@ -382,6 +515,6 @@ void edge_proxy_list_reply(struct edge_answer *answer, const struct result *resu
     json_t *routes = json_array();
 
     for (uint32_t i = 0; catalog && i < catalog_routes(catalog); i++)
-        edge_json_add(routes, proxy_json(answer, catalog_route(catalog, i)));
+        edge_json_add(routes, proxy_json(catalog_route(catalog, i), answer->slot->has_values));
     edge_json_reply(answer, 200, result, EDGE_JSON({"routes", routes}));
 }

@@ -173,6 +173,13 @@ enum edge_verdict edge_service_body(struct edge_call *call, struct slice body)
     json_auto_t *json = edge_json_read(call, body);
     struct edge_service_said said = {.name = call->slot->filter};
 
+    if (call->slot->route->methods == EDGE_PATCH && call->edge->config.catalog) {
+        const struct catalog_instance *known =
+            catalog_find(call->edge->config.catalog, service_own_id(call->edge), call->slot->key);
+
+        call->op->service.known_change = known ? known->stamp : 1;
+        said.stored = known && !(known->flags & SERVICE_GONE) ? &known->service : NULL;
+    }
     if (!json || !edge_service_say(json, &said, call->fault))
         return VERDICT_FAULT;
     if (!buffer_append(echo, said.record, said.size))

@@ -14,6 +14,7 @@
 struct edge_service_said {
     struct slice name, id; /* of a file, which has no path to say them; they live as the object */
     const char *file;      /* NULL: a client says it */
+    const struct service *stored; /* supplies what the object leaves out; NULL: the defaults do */
     size_t size;
     uint8_t record[SERVICE_RECORD_MAX];
 };

@@ -19,8 +19,8 @@ struct draft {
     struct edge_fault *fault;
     const char *file;
     struct slice name, id;
-    char where[32]; /* "checks[0]." */
-    struct service service;
+    char where[32];                 /* "checks[0]." */
+    struct service service, stored; /* `stored` is empty unless the object is a patch */
     struct service_check check;
     struct writer tags, meta, checks, headers;
     uint8_t tags_room[SERVICE_RECORD_MAX], meta_room[SERVICE_RECORD_MAX];
@@ -264,19 +264,42 @@ static const struct draft_field check_fields[] = {
     {"starts", check_first, "passing or critical"},
     {NULL, NULL, NULL}};
 
-/* Who names no check gets "http", then "http-2". */
+static const char *const check_names[] = {"", "ttl", "tcp", "http", "grpc"};
+
+/* Starts a check from the defaults, or from the stored check that it changes. */
+static void check_begin(struct draft *draft, const json_t *object)
+{
+    struct reader in = reader_over(draft->stored.checks);
+    const json_t *id = json_object_get(object, "id");
+    struct service_check *check = &draft->check;
+
+    while (service_check_next(&in, check))
+        if (json_object_get(object, check_names[check->kind]) &&
+            !service_has_check(writer_done(&draft->checks), check->id) &&
+            (!id || slice_equal(check->id, edge_json_slice(id)))) {
+            check->kind = 0;
+            check->target = SLICE_NONE;
+            return;
+        }
+    *check = (struct service_check){.interval_ms = INTERVAL_MS,
+                                    .timeout_ms = TIMEOUT_MS,
+                                    .passes = 1,
+                                    .fails = 1,
+                                    .first = HEALTH_CRITICAL};
+}
+
+/* A check without an id gets that of its kind: "http", then "http-2". */
 static bool check_finish(struct draft *draft)
 {
-    static const char *const names[] = {"", "ttl", "tcp", "http", "grpc"};
     struct service_check *check = &draft->check;
     char made[48], number[EDGE_NUMBER_TEXT];
 
     if (check->kind == 0)
         return draft_refuse(draft, "http", "set, unless the check has tcp, grpc or ttl");
     if (check->id.size == 0) {
-        (void)snprintf(made, sizeof made, "%s", names[check->kind]);
+        (void)snprintf(made, sizeof made, "%s", check_names[check->kind]);
         for (uint64_t i = 2; service_has_check(writer_done(&draft->checks), slice_text(made)); i++)
-            (void)snprintf(made, sizeof made, "%s-%s", names[check->kind],
+            (void)snprintf(made, sizeof made, "%s-%s", check_names[check->kind],
                            edge_text_number(number, i));
         check->id = slice_text(made);
     }
@@ -298,11 +321,7 @@ static bool take_checks(struct draft *draft, const json_t *value)
         (void)snprintf(draft->where, sizeof draft->where, "checks[%s].",
                        edge_text_number(number, i));
         draft->headers = writer_over(draft->headers_room, sizeof draft->headers_room);
-        draft->check = (struct service_check){.interval_ms = INTERVAL_MS,
-                                              .timeout_ms = TIMEOUT_MS,
-                                              .passes = 1,
-                                              .fails = 1,
-                                              .first = HEALTH_CRITICAL};
+        check_begin(draft, json_array_get(value, i));
         if (!draft_object(draft, json_array_get(value, i), check_fields,
                           "a check needs one of `http`, `tcp`, `grpc` and `ttl`; its other fields "
                           "are interval, timeout, passes, fails, remove_after, starts, id, name, "
@@ -413,6 +432,25 @@ static bool draft_has_port(struct draft *draft)
     return true;
 }
 
+/* Adds the stored tags and metadata unless the patch has others, and the checks that it lacks. */
+static bool draft_keep(struct draft *draft, const json_t *patch)
+{
+    struct reader in = reader_over(draft->stored.checks);
+    size_t count = json_array_size(json_object_get(patch, "checks"));
+    struct service_check check;
+
+    if (!json_object_get(patch, "tags"))
+        write_slice(&draft->tags, draft->stored.tags);
+    if (!json_object_get(patch, "meta"))
+        write_slice(&draft->meta, draft->stored.meta);
+    while (service_check_next(&in, &check))
+        if (!service_has_check(writer_done(&draft->checks), check.id)) {
+            service_check_write(&check, &draft->checks);
+            count++;
+        }
+    return count <= SERVICE_CHECKS_MAX || draft_refuse(draft, "checks", "at most 16 in all");
+}
+
 static bool draft_write(struct draft *draft, struct edge_service_said *said)
 {
     struct writer out = writer_over(said->record, sizeof said->record);
@@ -444,7 +482,7 @@ bool edge_service_say(const json_t *object, struct edge_service_said *said,
         return edge_refuse(fault, PROBLEM_OVERLOADED, "out of memory");
     draft->fault = fault;
     draft->file = said->file;
-    draft->service.weight = 1;
+    draft->service = draft->stored = said->stored ? *said->stored : (struct service){.weight = 1};
     draft->tags = writer_over(draft->tags_room, sizeof draft->tags_room);
     draft->meta = writer_over(draft->meta_room, sizeof draft->meta_room);
     draft->checks = writer_over(draft->checks_room, sizeof draft->checks_room);
@@ -457,7 +495,7 @@ bool edge_service_say(const json_t *object, struct edge_service_said *said,
         said->id = draft->id;
     }
     draft->service.name = said->name;
-    is_good = is_good && draft_write(draft, said);
+    is_good = is_good && draft_keep(draft, object) && draft_write(draft, said);
     free(draft);
     return is_good;
 }

@@ -278,6 +278,7 @@ const char *edge_proxy_options_finish(const json_t *json, struct route *route)
 {
     if (!json_object_get(json, "https_redirect"))
         route->redirects_to_https = route->is_https;
+    route->allows_http = !route->is_https && json_is_false(json_object_get(json, "https_redirect"));
     if (route->port > 0 && options_exceed(json, FOR_TCP))
         return "a TCP route can have `allow` and `deny`, but no options for HTTP or backends";
     if (route->deployment.size > 0 && options_exceed(json, FOR_SITE))
@@ -363,6 +364,6 @@ void edge_proxy_options_put(const struct route *route, bool shows_secrets, json_
         if (value)
             edge_json_put(object, row->name, value);
     }
-    if (route->is_https && !route->redirects_to_https)
+    if (route->allows_http || (route->is_https && !route->redirects_to_https))
         edge_json_put(object, "https_redirect", json_false());
 }
