@@ -62,10 +62,13 @@ int cli_run(int argc, char **argv)
         return cli_fail(CLI_FAILURE, NULL, "cannot initialize libcurl");
     cli_table_whole(cli.is_wide);
     code = cli_token(&cli) ? cli_login_apply(&cli) : CLI_USAGE;
-    if (code == CLI_DONE) {
-        cli.addresses = cli_secure_addresses(&cli, addresses);
+    cli.addresses = cli_secure_addresses(&cli, addresses);
+    if (code == CLI_DONE)
+        code = cli_secret_begin(&cli);
+    if (code == CLI_DONE)
         code = cli.command->run(&cli);
-    }
+    if (cli_secret_commit() != CLI_DONE)
+        code = CLI_FAILURE;
     if ((fflush(stdout) != 0 || ferror(stdout)) && code == CLI_DONE)
         code = cli_unwritten();
     free(cli.token);

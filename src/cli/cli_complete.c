@@ -342,12 +342,15 @@ void cli_complete(const struct cli *cli)
 {
     struct wish wish = {.cli = {.addresses = cli->addresses, .token = cli->token}, .option = ""};
     unsigned option = wish_read(&wish, cli);
-    char room[64];
+    char room[64], addresses[CLI_URL_MAX];
 
     wish.cli.timeout_ms = NAMES_MS;
     wish.begin = cli->argument_count > 1 ? cli->arguments[cli->argument_count - 1] : "";
-    if (wish.cli.options[OPTION_ADDR])
+    if (wish.cli.options[OPTION_ADDR]) {
         wish.cli.addresses = wish.cli.options[OPTION_ADDR];
+        wish.cli.token = getenv("GOSSAMER_TOKEN"); /* that of a login is for its own address */
+        wish.cli.addresses = cli_secure_addresses(&wish.cli, addresses);
+    }
     if (option == OPTION_COUNT)
         option = wish_equals(&wish, room);
     if (option == OPTION_COUNT && wish.begin[0] != '-')

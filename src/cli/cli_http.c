@@ -2,6 +2,7 @@
 #include "bounds.h"
 #include "ca_bundle.h"
 #include "cli_room.h"
+#include "hash.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -218,24 +219,36 @@ const char *cli_trust_hint(CURLcode outcome)
     return NULL;
 }
 
-/* Performs only a TLS handshake, so no token is sent. */
-static bool http_serves_tls(const struct cli *cli, const struct cli_peer *peer)
+/* Returns whether the first address of a list is a loopback address or a Unix socket. */
+static bool address_is_local(const char *list)
 {
-    CURL *curl = curl_easy_init();
-    CURLcode outcome;
-    char url[sizeof(peer->base) + 8];
+    struct cli_peer peer;
+    struct address address;
+    const char *host;
+    struct slice name;
 
-    if (!curl)
+    if (!cli_peer_parse(slice_of(list, strcspn(list, ",")), &peer))
         return false;
-    snprintf(url, sizeof(url), "https%s", peer->base + strlen("http"));
-    curl_easy_setopt(curl, CURLOPT_URL, url);
-    curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
-    curl_easy_setopt(curl, CURLOPT_CONNECT_ONLY, 1L);
-    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, cli->timeout_ms);
-    cli_trust(cli, curl);
-    outcome = curl_easy_perform(curl);
-    curl_easy_cleanup(curl);
-    return outcome == CURLE_OK || outcome == CURLE_PEER_FAILED_VERIFICATION;
+    host = strstr(peer.base, "://") + 3;
+    name = host[0] == '[' ? slice_of(host + 1, strcspn(host + 1, "]"))
+                          : slice_of(host, strcspn(host, ":/"));
+    return slice_equal(name, slice_text("localhost")) ||
+           (address_parse_host(name, &address) && address_is_loopback(&address));
+}
+
+static bool address_has_prefix(const char *address, const char *prefix)
+{
+    return strncmp(address, prefix, strlen(prefix)) == 0;
+}
+
+/* Returns whether the requests of a command, or their responses, may contain a secret. */
+static bool http_has_secrets(const struct cli *cli)
+{
+    cli_handler *run = cli->command ? cli->command->run : NULL;
+
+    return cli->token || cli->options[OPTION_BASIC_AUTH] || cli->options[OPTION_KEY_FILE] ||
+           run == cli_join || run == cli_cert_add || run == cli_plan_set || run == cli_plan_run ||
+           (run && cli_secret_is_printed(cli));
 }
 
 const char *cli_secure_addresses(const struct cli *cli, char buffer[CLI_URL_MAX])
@@ -244,21 +257,35 @@ const char *cli_secure_addresses(const struct cli *cli, char buffer[CLI_URL_MAX]
     struct writer out = writer_over(buffer, CLI_URL_MAX - 1);
 
     ca = ca ? ca : getenv("GOSSAMER_CA");
-    if (!ca || !ca[0])
-        return cli->addresses;
     for (const char *at = cli->addresses; *at && !out.is_full;) {
         size_t size = strcspn(at, ",");
-        struct cli_peer peer;
+        bool has_scheme = address_has_prefix(at, "http://") || address_has_prefix(at, "https://") ||
+                          address_has_prefix(at, "unix:");
 
-        if (!memchr(at, '/', size) && cli_peer_parse(slice_of(at, size), &peer) &&
-            !peer.socket[0] && http_serves_tls(cli, &peer))
+        if (!has_scheme && ((ca && ca[0]) || (http_has_secrets(cli) && !address_is_local(at))))
             write_slice(&out, slice_text("https://"));
         size += at[size] == ',';
         write_slice(&out, slice_of(at, size));
         at += size;
     }
     buffer[out.size] = 0;
-    return out.is_full ? cli->addresses : buffer;
+    return buffer;
+}
+
+const char *cli_member_address(const struct cli *cli, const char *http, char buffer[CLI_URL_MAX])
+{
+    bool is_plain = address_has_prefix(cli->addresses, "http://") &&
+                    (!address_is_local(cli->addresses) || address_is_local(http));
+    struct cli member = *cli;
+    char address[300];
+
+    snprintf(address, sizeof(address), "%s%s",
+             is_plain                                         ? "http://"
+             : address_has_prefix(cli->addresses, "https://") ? "https://"
+                                                              : "",
+             http);
+    member.addresses = address;
+    return cli_secure_addresses(&member, buffer);
 }
 
 static void http_set(CURL *curl, const struct cli *cli, const struct cli_request *request,
@@ -357,7 +384,8 @@ static const char *http_hint(const struct cli_peer *peer, CURLcode outcome)
     if (cli_trust_hint(outcome))
         return cli_trust_hint(outcome);
     if (outcome == CURLE_SSL_CONNECT_ERROR)
-        return "use http:// instead of https:// if the peer does not have http.tls configured";
+        return "use http:// instead of https:// if the peer does not have http.tls configured; "
+               "tokens are then sent in clear text";
     if (is_tls && (outcome == CURLE_RECV_ERROR || outcome == CURLE_SEND_ERROR ||
                    outcome == CURLE_GOT_NOTHING || outcome == CURLE_HTTP2))
         return "the peer closed the connection: if it has http.tls.client_ca_file set, pass a "

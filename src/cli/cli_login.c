@@ -163,6 +163,8 @@ int cli_login(struct cli *cli)
         cli->token = typed ? strndup(typed + strspn(typed, " \t"),
                                      strcspn(typed + strspn(typed, " \t"), " \t\r\n"))
                            : NULL;
+        cli->addresses = cli->arguments[0];
+        cli->addresses = cli_secure_addresses(cli, secure);
         code = login_try(cli, false);
     }
     if (code == CLI_DONE)

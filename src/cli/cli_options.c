@@ -202,6 +202,8 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
                      "get certificates for routes from Let's Encrypt, and accept its terms"},
     [OPTION_DATA_ONLY] = {"data-only", 0, NULL,
                           "restore no credentials, routes, indexes or bucket rules"},
+    [OPTION_SAVE] = {"save", 0, "FILE",
+                     "write the secret to this new file, which only you can read"},
 };
 
 #define APP_ADDRESS_HELP "host of the peer in the printed URLs (default 127.0.0.1)"
@@ -219,6 +221,8 @@ static const struct {
     {OPTION_ADDRESS, "join", "IP", "address at which other peers reach this machine"},
     {OPTION_ADDRESS, "app add", "HOST", APP_ADDRESS_HELP},
     {OPTION_ADDRESS, "app rotate", "HOST", APP_ADDRESS_HELP},
+    {OPTION_SAVE, "app rotate", "FILE", "replace this file atomically, if the command succeeds"},
+    {OPTION_SAVE, "backups set", "FILE", "write the key to this file, or use the key that it has"},
     {OPTION_FORCE, "app add", NULL, "give it the existing namespaces that have its name"},
     {OPTION_WAIT, "drain", "TIME", "how long to wait until it is safe to stop (default 1m)"},
     {OPTION_NO_WAIT, "drain", NULL, "only make /readyz fail and move the sequencers"},

@@ -144,6 +144,7 @@ enum cli_option {
     OPTION_FINISH,
     OPTION_ACME,
     OPTION_DATA_ONLY,
+    OPTION_SAVE,
     OPTION_COUNT
 };
 typedef unsigned __int128 cli_option_set; /* one bit for each option */
@@ -254,6 +255,16 @@ int cli_login_apply(struct cli *cli);
 /* cli_local_token reads this machine's admin token, if the user may. */
 bool cli_local_token(char token[CLI_TOKEN_MAX]);
 
+/* --- printed secrets (cli_secret.c). An int is an exit code. */
+
+/* cli_secret_is_printed returns whether the command prints a secret. */
+bool cli_secret_is_printed(const struct cli *cli);
+/* cli_secret_begin protects the standard output of such a command, or redirects it for --save. */
+int cli_secret_begin(const struct cli *cli);
+/* cli_secret_commit makes the file of --save durable and gives it its name, unless nothing was
+ * printed. Later output goes to the original standard output. */
+int cli_secret_commit(void);
+
 /* --- help (cli_help.c) */
 
 /* cli_help lists the commands of a group such as "kv". Without one, it prints the overview, or all.
@@ -334,9 +345,13 @@ struct cli_reply {
 
 /* cli_peers_parse reads a comma separated list; 0 and a message when it is not one. */
 unsigned cli_peers_parse(const char *text, struct cli_peer peers[CLI_ADDRESSES_MAX]);
-/* cli_secure_addresses prefixes https:// to each address without a scheme at which TLS is served,
- * if a CA is configured. The result is stored in `buffer` or is `cli->addresses` itself. */
+/* cli_secure_addresses copies `cli->addresses` to `buffer`. An address without a scheme gets
+ * https:// if a CA is configured, or if the command would exchange a secret with another machine.
+ */
 const char *cli_secure_addresses(const struct cli *cli, char buffer[CLI_URL_MAX]);
+/* cli_member_address does the same for the HTTP address of a member, which inherits the scheme of
+ * the user's address. But http:// at a loopback address permits no clear text on the network. */
+const char *cli_member_address(const struct cli *cli, const char *http, char buffer[CLI_URL_MAX]);
 /* cli_trust tells whom a connection with https trusts, and who we are. */
 void cli_trust(const struct cli *cli, CURL *curl);
 /* cli_trust_hint returns advice for a failure caused by a certificate, and NULL for any other. */
@@ -401,8 +416,9 @@ int cli_report_silent(unsigned silent);
 /* Returns `code`. After a success, it warns that the other peers of --peers have not changed. */
 int cli_warn_of_shared_port(const struct cli *cli, int code);
 #define CLI_SILENT_HINT                                                                            \
-    "if they use TLS or tokens, pass --ca-file and --token-file; if they accept only local "       \
-    "connections, run this command on each machine"
+    "if they use TLS or tokens, pass --ca-file and --token-file; for tokens without TLS, pass "    \
+    "--addr http://HOST:PORT with a network address; if they accept only local connections, run "  \
+    "this command on each machine"
 
 /* --- values (cli_kv.c, cli_edit.c) */
 
@@ -573,8 +589,6 @@ int cli_problem(const struct cli *cli, const struct cli_reply *reply);
 /* cli_unwritten tells that standard output takes no more; CLI_DONE without a word where it is a
  * pipe that nobody reads any more: `| head` is no mistake. */
 int cli_unwritten(void);
-/* cli_put_secrets precedes the output of secrets. If that is a file, other users lose access. */
-void cli_put_secrets(void);
 /* cli_put_body writes the body as it came, with a newline at the end of JSON. */
 int cli_put_body(const struct cli_reply *reply);
 /* cli_put_json writes a document on one line and drops it. */
@@ -712,7 +726,7 @@ cli_handler cli_file_put, cli_file_get, cli_file_ls, cli_file_rm, cli_file_sync,
 cli_handler cli_export, cli_index_add, cli_index_list, cli_index_remove, cli_sql;
 /* transfer/ */
 cli_handler cli_backup, cli_space_convert, cli_kv_import, cli_redis_copy, cli_restore,
-    cli_plan_show, cli_plan_set, cli_plan_now, cli_plan_off, cli_plan_run;
+    cli_plan_show, cli_plan_set, cli_plan_now, cli_plan_off, cli_plan_run, cli_backup_keygen;
 
 /* --- files and progress */
 

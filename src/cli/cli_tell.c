@@ -1,7 +1,6 @@
 /* cli_tell.c: results, errors and the fields of responses, as a person reads them. */
 #include "cli_room.h"
 
-#include <sys/stat.h>
 #include <unistd.h>
 #include <errno.h>
 #include <poll.h>
@@ -206,14 +205,6 @@ int cli_problem(const struct cli *cli, const struct cli_reply *reply)
     if (json_is_false(json_object_get(problem, "definite")))
         fputs("note: the request may still have been applied; check before you retry\n", stderr);
     return code;
-}
-
-void cli_put_secrets(void)
-{
-    struct stat file;
-
-    if (fstat(fileno(stdout), &file) == 0 && S_ISREG(file.st_mode) && file.st_size == 0)
-        (void)fchmod(fileno(stdout), file.st_mode & (S_IRWXU | S_IRWXG));
 }
 
 int cli_out_of_memory(void)

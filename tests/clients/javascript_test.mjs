@@ -25,6 +25,15 @@ function spoil(...fates) {
 }
 
 const tests = {
+  async "a token leaves the machine in clear text only for http://"() {
+    const ask = globalThis.fetch;
+    const cases = [["n1:1", "t", "https:"], ["http://n1", "t", "http:"], ["n1", "", "http:"], ["7480", "t", "http:"]];
+    globalThis.fetch = async (url) => new Response(new URL(url).protocol);
+    for (const [peer, token, scheme] of cases) {
+      assert.equal(await new Store("a", { peers: peer, token }).get("k"), scheme);
+    }
+    globalThis.fetch = ask;
+  },
   async "a wrong route is not a missing key"() {
     await assert.rejects(new Store("javascript", { peers: `${peers[0]}/v1` }).get("k"), { status: 404 });
   },

@@ -209,6 +209,12 @@ static void test_addresses(const char *peer)
     assert(gossamer_put(store, "here", gossamer_text("v"), NULL) == GOSSAMER_SILENT);
     assert(strstr(gossamer_error(store), away));
     gossamer_close(store);
+    /* libcurl resolves this name to the loopback address, but the client cannot know that. */
+    snprintf(written[0], sizeof written[0], "n1.localhost:%s", port);
+    store = gossamer_open(
+        "c", &(struct gossamer_options){.peers = written[0], .token = "t", .patience_ms = 100});
+    assert(gossamer_put(store, "here", gossamer_text("v"), NULL) == GOSSAMER_SILENT);
+    gossamer_close(store);
     impatient.peers = " ,";
     store = gossamer_open("c", &impatient);
     assert(gossamer_put(store, "here", gossamer_text("v"), NULL) == GOSSAMER_SILENT);

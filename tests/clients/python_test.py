@@ -207,6 +207,14 @@ class ClientTest(unittest.TestCase):
                 refused("")
             self.assertRaisesRegex(TypeError, "a key must be str", refused, None)
 
+    def test_a_token_leaves_the_machine_in_clear_text_only_for_http(self) -> None:
+        for peer, token, kind in (("n1:1", "t", "HTTPS"), ("127.0.0.1.test", "t", "HTTPS"),
+                                  ("http://n1", "t", "HTTP"), ("n1", "", "HTTP"),
+                                  ("[::1]:1", "t", "HTTP"), ("7480", "t", "HTTP")):
+            with mock.patch.object(http.client, "HTTPSConnection", side_effect=KeyError("HTTPS")), \
+                    mock.patch.object(http.client, "HTTPConnection", side_effect=KeyError("HTTP")):
+                self.assertRaisesRegex(KeyError, f"'{kind}'", Store("a", peer, token=token).get, "k")
+
     def test_a_token_may_end_with_a_newline(self) -> None:
         real = http.client.HTTPConnection.request
         with mock.patch.object(http.client.HTTPConnection, "request", autospec=True,

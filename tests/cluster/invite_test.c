@@ -32,6 +32,19 @@ static struct peer *newcomer(const char *token)
     return peer;
 }
 
+static bool shows_in_command_line(const struct peer *peer, const char *text)
+{
+    char path[64], line[8192];
+    FILE *file;
+    size_t size;
+
+    snprintf(path, sizeof path, "/proc/%d/cmdline", (int)peer->pid);
+    assert_non_null(file = fopen(path, "r"));
+    size = fread(line, 1, sizeof line, file);
+    fclose(file);
+    return memmem(line, size, text, strlen(text));
+}
+
 static void read_file(const char *path, char *text, size_t size)
 {
     FILE *file = fopen(path, "r");
@@ -72,6 +85,7 @@ TEST(test_a_token_is_all_a_newcomer_needs)
     fourth = newcomer(token);
     assert_true(peer_answers(fourth));
     cluster_await(is_ready, fourth, 20, "the newcomer is in");
+    assert_true(shows_in_command_line(fourth, "--join") && !shows_in_command_line(fourth, token));
     peer_start(&peers[0]);
     cluster_await_full(4);
     assert_int_equal(client_get(&fourth->client, "/v1/kv/app/k").status, 200);

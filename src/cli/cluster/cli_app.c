@@ -22,7 +22,6 @@ static int app_print_environment(const struct cli *cli, const char *end, const j
     int code;
 
     app_path(cli, end, path);
-    cli_put_secrets();
     code =
         cli_answer(cli, &(struct cli_request){.method = "POST", .path = path, .json = body}, &json);
     json_object_foreach (json_object_get(json, "environment"), name, value)

@@ -47,19 +47,13 @@ void cli_reach_peers(struct cli *cli)
 json_t *cli_ask_peer(const struct cli *cli, const char *http, const char *path)
 {
     struct cli asked = *cli;
-    char address[160], secure[CLI_URL_MAX];
+    char address[CLI_URL_MAX];
     json_t *json = NULL;
 
-    if (http[0])
+    if (http[0]) {
         cli_reach_peers(&asked);
-    /* Without a scheme, --ca-file decides whether TLS is used, as it does for --addr. */
-    snprintf(address, sizeof(address), "%s%s",
-             strncmp(asked.addresses, "https://", 8) == 0 ? "https://"
-             : strncmp(cli->addresses, "http://", 7) == 0 ? "http://"
-                                                          : "",
-             http);
-    asked.addresses = http[0] ? address : cli->addresses;
-    asked.addresses = cli_secure_addresses(&asked, secure);
+        asked.addresses = cli_member_address(&asked, http, address);
+    }
     json = cli_get_quietly(&asked, path);
     if (json_is_object(json))
         (void)json_object_set_new(json, "at", json_string(asked.addresses));

@@ -327,7 +327,7 @@ static bool setup_is_needed(const struct cli *cli)
                          &reply) != CLI_DONE;
 }
 
-int cli_join(struct cli *cli)
+static int setup_join(struct cli *cli)
 {
     bool is_invite = setup_is_invite(cli->arguments[0]) && cli->argument_count == 1;
     json_auto_t *seeds = json_array(), *body = NULL;
@@ -354,4 +354,18 @@ int cli_join(struct cli *cli)
               "`systemctl stop gossamerd; rm -r /var/lib/gossamer`, and join again\n",
               stderr);
     return code;
+}
+
+/* An invite on standard input appears in no command line, not even in that of sudo or ssh. */
+int cli_join(struct cli *cli)
+{
+    buffer_auto input = {.max = CLI_URL_MAX};
+
+    if (cli->argument_count == 1 && strcmp(cli->arguments[0], "-") == 0) {
+        if (!cli_read_file("-", &input) || !buffer_append(&input, "", 1))
+            return CLI_USAGE;
+        input.data[strcspn((char *)input.data, " \t\r\n")] = 0;
+        cli->arguments[0] = (char *)input.data;
+    }
+    return setup_join(cli);
 }

@@ -88,13 +88,9 @@ int cli_health(struct cli *cli)
     until += (double)wait_ms / 1000;
     for (;;) {
         bool is_over = cli_now_s() >= until;
-        char secure[CLI_URL_MAX];
-        struct cli asked = *cli;
 
-        if (wait_ms > 0) /* the peer may not have been listening yet */
-            asked.addresses = cli_secure_addresses(cli, secure);
         request.is_quiet = !is_over; /* it is waited for */
-        code = cli_ask(&asked, &request, &reply);
+        code = cli_ask(cli, &request, &reply);
         if (code == CLI_DONE && (reply.status == 200 || is_over))
             (void)health_show(cli, &reply);
         code = code == CLI_DONE && reply.status == 200 ? CLI_DONE : CLI_FAILURE;

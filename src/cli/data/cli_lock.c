@@ -42,7 +42,6 @@ static void lock_peer_add(struct cli_lock *lock, const char *address, size_t siz
 /* The others that the first peer knows: one of them can go on for it. */
 static void lock_learn(struct cli_lock *lock)
 {
-    const char *scheme = strncmp(lock->peers[0], "https://", 8) == 0 ? "https://" : "";
     const struct cli_request request = {.method = "GET", .path = "/v1/members"};
     cli_reply_auto reply = {0};
     json_auto_t *json = NULL;
@@ -54,10 +53,10 @@ static void lock_learn(struct cli_lock *lock)
         json = cli_reply_parse(&reply);
     json_array_foreach (json_object_get(json, "members"), i, member) {
         const char *http = cli_string(member, "http");
-        char address[256];
+        char address[CLI_URL_MAX];
 
         if (http && http[0]) {
-            snprintf(address, sizeof(address), "%s%s", scheme, http);
+            (void)cli_member_address(lock->cli, http, address);
             lock_peer_add(lock, address, strlen(address));
         }
     }

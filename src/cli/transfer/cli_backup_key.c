@@ -6,7 +6,7 @@
 #include <sodium.h>
 
 #define KEY_FILE_MAX 1024 /* bytes */
-#define KEY_HINT "create a key with `openssl rand -hex 32 > backup.key`, and pass that file's name"
+#define KEY_HINT "create a key with `gossamer backups keygen --save FILE`, and pass that file"
 
 /* Editors may add white space and a byte order mark, or save the file as UTF-16. */
 static bool key_parse(char *text, size_t size, uint8_t key[ARCHIVE_KEY_SIZE])
@@ -47,4 +47,20 @@ int cli_backup_key_read(const struct cli *cli, struct cli_backup_key *key)
         fclose(file);
     sodium_memzero(text, sizeof(text));
     return code;
+}
+
+int cli_backup_keygen(struct cli *cli)
+{
+    char hex[2 * ARCHIVE_KEY_SIZE + 1];
+    struct cli_backup_key key;
+    int code = cli_backup_key_read(cli, &key);
+
+    if (code != CLI_DONE)
+        return code;
+    randombytes_buf(key.buffer, sizeof(key.buffer));
+    sodium_bin2hex(hex, sizeof(hex), key.buffer, sizeof(key.buffer));
+    if (cli->is_json)
+        return cli_put_json(json_pack("{s:s}", "key", hex));
+    puts(hex);
+    return CLI_DONE;
 }

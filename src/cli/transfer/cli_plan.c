@@ -6,6 +6,7 @@
 #include <linux/magic.h>
 #include <sodium.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <sys/vfs.h>
 
 #include "cli_s3.h"
@@ -85,13 +86,20 @@ static bool plan_has_own_key(const struct cli *cli)
 }
 
 /* Without --key-file, the plan keeps its key or gets a new one. The user must store that key
- * outside the cluster, so it is printed, and the plan is set only if that has succeeded. */
+ * outside the cluster, so it is printed, and the plan is set only if that has succeeded. A key in
+ * the file of --save is used instead, because earlier backups may need it. */
 static int plan_key(const struct cli *cli, const json_t *old, json_t *plan)
 {
+    const char *saved = cli->options[OPTION_SAVE];
     char hex[2 * ARCHIVE_KEY_SIZE + 1];
     struct cli_backup_key key;
-    int code = cli_backup_key_read(cli, &key);
+    struct cli reading = *cli;
+    struct stat file;
+    int code;
 
+    if (saved && stat(saved, &file) == 0 && file.st_size > 0)
+        reading.options[OPTION_KEY_FILE] = saved;
+    code = cli_backup_key_read(&reading, &key);
     if (code != CLI_DONE || cli->options[OPTION_NO_ENCRYPTION])
         return code;
     if (!key.bytes)
@@ -100,10 +108,13 @@ static int plan_key(const struct cli *cli, const json_t *old, json_t *plan)
     if (!key.bytes && cli_string(old, "key"))
         snprintf(hex, sizeof(hex), "%s", cli_string(old, "key"));
     (void)json_object_set_new(plan, "key", json_string(hex));
+    if (key.bytes && saved && cli_string(old, "key") && !cli_has_text(old, "key", hex))
+        return cli_fail(CLI_CONFLICT,
+                        "--save the plan's key under another name, or change it with --key-file",
+                        "%s has another key than the plan; nothing was changed", saved);
     if (key.bytes)
-        return CLI_DONE;
-    cli_put_secrets();
-    if (puts(hex) < 0 || fflush(stdout) != 0)
+        return cli_secret_commit();
+    if (puts(hex) < 0 || cli_secret_commit() != CLI_DONE || ferror(stdout))
         return cli_fail(CLI_FAILURE, NULL, "cannot print the key; nothing was changed");
     fputs("keep this key outside the cluster: no backup can be restored without it\n", stderr);
     return CLI_DONE;
@@ -166,8 +177,8 @@ int cli_plan_set(struct cli *cli)
         return cli_fail(CLI_USAGE, NULL, "--keep takes a number of backups from 1 to 1000000");
     if (cli->options[OPTION_KEY_FILE] && cli->options[OPTION_NO_ENCRYPTION])
         return cli_fail(CLI_USAGE, NULL, "give either --key-file or --no-encryption");
-    if (cli->is_json && !has_key_option)
-        return cli_fail(CLI_USAGE, NULL, "-o json needs --key-file or --no-encryption");
+    if (cli->is_json && !has_key_option && !cli->options[OPTION_SAVE])
+        return cli_fail(CLI_USAGE, NULL, "-o json needs --save, --key-file or --no-encryption");
     if (keep)
         (void)json_object_set_new(plan, "keep", json_integer((json_int_t)count));
     if (cli_s3_is_url(cli->arguments[0]))

@@ -98,18 +98,32 @@ struct gossamer_bytes ask_value(const char *data, size_t size, const char *base6
     return value;
 }
 
+/* Returns whether a host:port pair names this machine. */
+static bool ask_is_local(const char *peer)
+{
+    size_t size = strcspn(peer, ":/");
+
+    return strncmp(peer, "[::1]", 5) == 0 || (size == 9 && strncmp(peer, "localhost", 9) == 0) ||
+           (strncmp(peer, "127.", 4) == 0 && strspn(peer, "0123456789.") == size);
+}
+
 /* Returns the prefix that turns a host:port pair or a local port into a URL. */
 static const char *ask_scheme(const struct gossamer *store, const char *peer)
 {
     if (!peer[0] || strstr(peer, "://"))
         return "";
     if (peer[strspn(peer, "0123456789")])
-        return store->ca_file[0] ? "https://" : "http://";
+        return store->ca_file[0] || (store->token[0] && !ask_is_local(peer)) ? "https://"
+                                                                             : "http://";
     return store->ca_file[0] ? "https://127.0.0.1:" : "http://127.0.0.1:";
 }
 
 void ask_trust(const struct gossamer *store, CURL *curl)
 {
+    const char *peer = store->peer[store->at], *host = strstr(peer, "://");
+
+    if (ask_is_local(host ? host + 3 : peer) || !peer[strspn(peer, "0123456789")])
+        curl_easy_setopt(curl, CURLOPT_NOPROXY, "*"); /* http_proxy would receive the token */
     if (!store->ca_file[0])
         return;
     curl_easy_setopt(curl, CURLOPT_CAINFO, store->ca_file);

@@ -58,7 +58,8 @@ enum gossamer_outcome ask_peers(struct gossamer *store, const struct ask *ask,
                                 struct answer *answer);
 /* ask_url writes where a request goes; false if it does not fit. */
 bool ask_url(struct gossamer *store, const struct ask *ask, char url[ASK_URL_MAX]);
-/* ask_trust makes `curl` trust only the store's certificate authorities, if it has any. */
+/* ask_trust makes `curl` trust only the store's certificate authorities, if it has any, and bypass
+ * proxies for a peer on this machine. */
 void ask_trust(const struct gossamer *store, CURL *curl);
 /* ask_fields makes the header fields of a request; curl_slist_free_all. */
 struct curl_slist *ask_fields(const struct gossamer *store, const struct ask *ask);

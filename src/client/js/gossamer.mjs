@@ -55,7 +55,7 @@ export class Store {
 
   constructor(namespace, { peers, merge, token, ca, patience = 10000, seen = "", binary = false } = {}) {
     Object.assign(this, { namespace, merge, patience, seen, binary });
-    this.#peers = origins(peers ?? globalThis.location?.origin ?? "127.0.0.1:7480", ca ? "https" : "http");
+    this.#peers = origins(peers ?? globalThis.location?.origin ?? "127.0.0.1:7480", ca, token);
     this.#at = Math.floor(Math.random() * this.#peers.length);
     this.#token = token && String(token).trim();
     this.#ca = ca;
@@ -399,13 +399,15 @@ async function fetchTrusting(ca, url, { signal, ...options }) {
   return new Response(stream.Readable.toWeb(decoder ? stream.pipeline(reply, decoder, () => {}) : reply), head);
 }
 
-/* Turns URLs, host:port pairs and local ports into origins. */
-function origins(peers, scheme) {
+/* Turns URLs, host:port pairs and local ports into origins. A token leaves this machine in clear text only for http://. */
+function origins(peers, ca, token) {
   const names = [peers].flat().flatMap((name) => String(name).split(","));
   const found = names.map((name) => name.trim().replace(/\/+$/, "")).filter((name) => name);
   if (!found.length) throw new RangeError("at least one peer is required");
   return found.map((name) => {
     if (name.includes("://")) return name;
+    const local = /^(\d+|(localhost|127(\.\d+){3}|\[::1\])(:\d+)?)$/.test(name);
+    const scheme = ca || (token && !local) ? "https" : "http";
     if (/^\d+$/.test(name)) return `${scheme}://127.0.0.1:${name}`;
     return `${scheme}://${name}${/:\d+$/.test(name) ? "" : ":7480"}`;
   });

@@ -22,6 +22,7 @@ import http.client
 import json
 import os
 import random
+import re
 import selectors
 import socket
 import ssl
@@ -135,7 +136,7 @@ class Store:
 
         peers: a list or comma-separated string of URLs, host:port pairs or local ports.
         merge: combines concurrent values into one. Without it, reads return the newest.
-        token: an API token.
+        token: an API token. With it, peers on other machines use HTTPS unless given as http://.
         patience: how many seconds to keep retrying a request.
         seen: a session token; see session().
         ca_file: a PEM file of the certificate authorities to trust in place of the system's.
@@ -144,8 +145,8 @@ class Store:
         self.namespace, self.merge, self.patience, self.seen = namespace, merge, patience, seen
         names = str(peers).split(",") if isinstance(peers, (str, int)) else map(str, peers)
         self._tls = ssl.create_default_context(cafile=ca_file) if ca_file else None
-        scheme = "https" if ca_file else "http"
-        self._peers = [_peer(name.strip(), scheme) for name in names if name.strip()]
+        self._peers = [_peer(name.strip(), bool(ca_file), bool(token))
+                       for name in names if name.strip()]
         if not self._peers:
             raise ValueError("at least one peer is required")
         self._at = random.randrange(len(self._peers))
@@ -583,9 +584,11 @@ def _query_body(statement: str, params: Params) -> dict[str, Any]:
             "params": dict(params) if isinstance(params, Mapping) else list(params)}
 
 
-def _peer(name: str, scheme: str) -> urllib.parse.SplitResult:
+def _peer(name: str, has_ca: bool, has_token: bool) -> urllib.parse.SplitResult:
     if "://" not in name:
-        name = scheme + "://" + ("127.0.0.1:" if name.isdigit() else "") + name
+        name = ("127.0.0.1:" if name.isdigit() else "") + name
+        is_local = re.fullmatch(r"(localhost|127(\.\d+){3}|\[::1\])?(:\d+)?/*", name)
+        name = ("https://" if has_ca or (has_token and not is_local) else "http://") + name
     return urllib.parse.urlsplit(name)
 
 

@@ -17,6 +17,7 @@
 #include "os/host_secret.h"
 #include "os/host_user.h"
 #include "seal.h"
+#include "secret.h"
 
 /* Makes a cluster key: into a new file of mode 0600, or on standard output. */
 static int host_keygen(const char *path)
@@ -39,8 +40,14 @@ static int host_keygen(const char *path)
             return HOST_EXIT_FAILURE;
         }
     }
+    if (!path && !secret_protect(STDOUT_FILENO)) {
+        fputs("error: all users could read the output file; use `gossamerd keygen FILE`\n", stderr);
+        return HOST_EXIT_FAILURE;
+    }
     is_written = fwrite(text, 1, out.size, file) == out.size;
     is_written &= (!path ? fflush(file) : fclose(file)) == 0;
+    if (path && !is_written)
+        (void)unlink(path);
     seal_keyring_wipe(&ring);
     host_wipe(text, sizeof text);
     return is_written ? HOST_EXIT_OK : HOST_EXIT_FAILURE;

@@ -24,6 +24,7 @@
 #include "host_shared.h"
 #include "os/host_clock.h"
 #include "os/host_notify.h"
+#include "secret.h"
 
 #define PAUSE_MIN_US INSTANT_MS(100)
 #define PAUSE_MAX_US INSTANT_S(30)
@@ -69,13 +70,35 @@ static bool host_child_is_over(const struct host_child *child)
 
 /* --- starting */
 
+/* Moves an invite from the arguments to the environment, which other users cannot read. */
+static bool host_super_hide_invite(char **argv)
+{
+    char **kept = argv + 1;
+
+    for (char **at = argv + 1; *at; at++) {
+        char *invite = secret_find(*at);
+        bool is_seed = invite && (strcmp(at[-1], "--join") == 0 || strstr(*at, "--join=") ||
+                                  strstr(*at, "mesh.seeds="));
+
+        if (!is_seed)
+            *kept++ = *at;
+        else if (setenv("GOSSAMER_MESH__SEEDS", invite, 1) != 0)
+            return false;
+        else if (strncmp(*at, "--", 2) != 0)
+            kept--; /* the option that it belongs to */
+    }
+    *kept = NULL;
+    return true;
+}
+
 /* In the new process: becomes the peer, or ends. */
 static _Noreturn void host_super_become(const struct host_super *super, pid_t parent, char **argv)
 {
     /* A group of its own: an interrupt from the terminal comes to us alone, who pass it on. */
     if (setpgid(0, 0) == 0 && prctl(PR_SET_PDEATHSIG, SIGTERM, 0, 0, 0) == 0 &&
         getppid() == parent && sigprocmask(SIG_SETMASK, &super->before, NULL) == 0 &&
-        unsetenv("NOTIFY_SOCKET") == 0 && unsetenv("WATCHDOG_USEC") == 0)
+        unsetenv("NOTIFY_SOCKET") == 0 && unsetenv("WATCHDOG_USEC") == 0 &&
+        host_super_hide_invite(argv))
         execv("/proc/self/exe", argv);
     _exit(HOST_EXIT_FAILURE);
 }

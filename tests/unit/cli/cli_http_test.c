@@ -106,3 +106,52 @@ TEST(test_a_peer_knows_how_long_there_is)
     assert_has(told.out, "w");
     stub_close(&stub);
 }
+
+static void assert_secured(const char *token, const char *addresses, const char *expected)
+{
+    struct cli cli = {.addresses = addresses, .token = (char *)(uintptr_t)token};
+    char buffer[CLI_URL_MAX];
+
+    assert_string_equal(cli_secure_addresses(&cli, buffer), expected);
+}
+
+TEST(test_a_token_leaves_the_machine_in_clear_text_only_for_http)
+{
+    const char *local = "7480,:7480,127.0.0.9:1,localhost:1,[::1]:1,unix:/a,http://n1:1";
+
+    assert_secured("t", local, local);
+    assert_secured("t", "n1:1/,10.0.0.1:1,127.0.0.1.test:1,[2001:db8::1]:1",
+                   "https://n1:1/,https://10.0.0.1:1,https://127.0.0.1.test:1,"
+                   "https://[2001:db8::1]:1");
+    assert_secured(NULL, "n1:1", "n1:1");
+}
+
+TEST(test_other_members_inherit_only_a_scheme_for_the_network)
+{
+    static const char *const cases[][3] = {
+        {CLI_ADDRESS_DEFAULT, "n2:1", "https://n2:1"},
+        {CLI_ADDRESS_DEFAULT, "127.0.0.1:2", "http://127.0.0.1:2"},
+        {"unix:/a", "n2:1", "https://n2:1"},
+        {"http://n1:1", "n2:1", "http://n2:1"},
+        {"https://n1:1", "127.0.0.1:2", "https://127.0.0.1:2"}};
+    char buffer[CLI_URL_MAX], token[] = "t";
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++)
+        assert_string_equal(
+            cli_member_address(&(struct cli){.addresses = cases[i][0], .token = token}, cases[i][1],
+                               buffer),
+            cases[i][2]);
+}
+
+TEST(test_a_ca_rules_out_plain_http)
+{
+    struct stub stub;
+    struct told told;
+
+    stub_open(&stub);
+    tool(&told, "curl", "/version", "--ca-file", "/dev/null", "--timeout", "200ms", "--addr",
+         stub.addr, NULL);
+    assert_int_equal(told.code, CLI_UNREACHABLE);
+    assert_has(told.err, "at https://127.0.0.1");
+    stub_close(&stub);
+}
