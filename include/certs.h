@@ -145,11 +145,12 @@ struct certs_add {
     enum {
         CERT_ADD_NAMES,
         CERT_ADD_AUTHORITY,
-        CERT_ADD_FIRST_AUTHORITY /* unless there is one */
+        CERT_ADD_NEXT_AUTHORITY /* only in place of the one that this peer serves, or of none */
     } mode;
     struct cert_facts facts; /* the outcome */
     /* Private. */
     unsigned added;
+    uint64_t etag; /* of the authority that it replaces; 0: none */
     char chain[CERT_CHAIN_MAX + 1], key[CERT_KEY_MAX + 1];
 };
 /* certs_add stores a certificate under each of its names. It returns NULL, or why it refuses. */

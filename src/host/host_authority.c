@@ -20,8 +20,6 @@
 #include "text.h"
 
 #define CA_FILE "ca.crt"
-#define DAY_MS UINT64_C(86400000)
-#define CA_LIFETIME_MS (20 * 365 * DAY_MS)
 #define NAMES_SIZE 8192
 #define CHECK_US INSTANT_S(10) /* between two checks of the machine's addresses */
 
@@ -30,6 +28,7 @@ struct host_authority {
     bool is_adding, is_failing;
     bool is_self_signed;      /* the file has no certificate that a client could trust */
     struct buffer chain, key; /* of the CA; empty: it is not known */
+    struct buffer repaired;   /* a certificate to store in place of `chain`; or empty */
     char names[NAMES_SIZE];   /* in the last certificate of this process; empty: one is due */
     uint64_t issued_ms;       /* of the certificate in the file */
     instant check_at;
@@ -102,17 +101,14 @@ static enum status authority_write_ca(const struct host_authority *authority)
     return status == STATUS_OK && chmod(path, 0644) != 0 ? STATUS_PERMISSION : status;
 }
 
-/* Writes a new certificate for `names`, which signs itself if the CA is not known. It is backdated
- * for clients whose clocks are behind. The lock is for the peers of --peers, which share the file.
- */
-static enum status authority_issue(struct host *host, const char *names, uint64_t now_ms,
-                                   bool is_confirmed)
+/* Writes a new certificate for `names`, which signs itself if the CA is not known. The lock is for
+ * the peers of --peers, which share the file. */
+static enum status authority_issue(struct host *host, const char *names, uint64_t now_ms)
 {
     struct host_authority *authority = host->authority;
     const struct host_x509_order order = {
         .subject = "Gossamer peer",
         .names = names,
-        .from_ms = is_confirmed && now_ms > DAY_MS ? now_ms - DAY_MS : 0,
         .until_ms = now_ms + host_config_number(host->config, SETTING_HTTP_TLS_LIFETIME),
         .issuer = buffer_slice(&authority->chain),
         .issuer_key = buffer_slice(&authority->key)};
@@ -144,33 +140,41 @@ static void authority_added(struct flow *flow, const struct result *result)
     ((struct host_authority *)flow)->is_adding = false;
 }
 
-/* Several peers may try at once. The first write wins, and the others find it in their mirrors.
- * It is valid since 1970, because the clocks may be ahead. */
-static void authority_create(struct host *host, uint64_t now_ms)
+static void authority_add(struct host *host, struct slice chain, struct slice key)
+{
+    struct host_authority *authority = host->authority;
+
+    authority->add =
+        (struct certs_add){.base.certs = host->certificates, .mode = CERT_ADD_NEXT_AUTHORITY};
+    authority->is_adding = !certs_add(&authority->add, chain, key);
+    if (authority->is_adding)
+        host_flow_run(host, &authority->add.base.flow, authority_added);
+}
+
+/* Creates the CA, or stores its repaired certificate. Several peers may try at once. The first
+ * write wins, and the others find it in their mirrors. */
+static void authority_store(struct host *host)
 {
     struct host_authority *authority = host->authority;
     buffer_auto chain = {.max = CERT_CHAIN_MAX}, key = {.max = CERT_KEY_MAX};
     char subject[32];
     uint32_t number;
 
+    if (authority->repaired.size > 0)
+        authority_add(host, buffer_slice(&authority->repaired), buffer_slice(&authority->key));
+    if (authority->chain.size > 0)
+        return;
     host_random(&number, sizeof number);
-    (void)snprintf(subject, sizeof subject, "Gossamer CA %08x", number);
-    authority->add =
-        (struct certs_add){.base.certs = host->certificates, .mode = CERT_ADD_FIRST_AUTHORITY};
-    authority->is_adding =
-        host_x509_issue(
-            &(struct host_x509_order){.subject = subject, .until_ms = now_ms + CA_LIFETIME_MS},
-            &chain, &key) &&
-        !certs_add(&authority->add, buffer_slice(&chain), buffer_slice(&key));
+    (void)snprintf(subject, sizeof subject, HOST_X509_AUTHORITY "%08x", number);
+    if (host_x509_issue(&(struct host_x509_order){.subject = subject}, &chain, &key))
+        authority_add(host, buffer_slice(&chain), buffer_slice(&key));
     host_wipe(key.data, key.size);
-    if (authority->is_adding)
-        host_flow_run(host, &authority->add.base.flow, authority_added);
 }
 
 static void authority_forget(struct host_authority *authority)
 {
     host_wipe(authority->key.data, authority->key.size);
-    authority->chain.size = authority->key.size = 0;
+    authority->chain.size = authority->key.size = authority->repaired.size = 0;
     authority->names[0] = 0;
 }
 
@@ -184,11 +188,13 @@ void host_authority_set(struct host *host, struct slice chain, struct slice key)
     if (!buffer_append(&authority->chain, chain.data, chain.size) ||
         !buffer_append(&authority->key, key.data, key.size))
         authority_forget(authority);
+    else
+        (void)host_x509_repair(chain, key, &authority->repaired);
     authority->check_at = 0;
 }
 
 /* A certificate is renewed after a third of its lifetime, and when the clock was set back. A clock
- * that other peers have not confirmed may only extend it: the new one is valid since 1970. */
+ * that other peers have not confirmed may only extend it. */
 void host_authority_tick(struct host *host)
 {
     struct host_authority *authority = host->authority;
@@ -200,16 +206,15 @@ void host_authority_tick(struct host *host)
     if (!authority || (!is_confirmed && !authority->is_self_signed &&
                        now_ms < authority->issued_ms + lifetime_ms / 3))
         return;
-    if (authority->chain.size == 0 && !authority->is_adding && is_confirmed &&
-        node_is_ready(host->node))
-        authority_create(host, now_ms);
+    if (!authority->is_adding && is_confirmed && node_is_ready(host->node))
+        authority_store(host);
     is_due = now_ms - authority->issued_ms >= lifetime_ms / 3;
     if (authority->chain.size == 0 || (!is_due && host->now < authority->check_at))
         return;
     authority->check_at = host->now + CHECK_US;
     authority_names(host, names);
     if ((!is_due && strcmp(names, authority->names) == 0) ||
-        authority_issue(host, names, now_ms, is_confirmed) != STATUS_OK)
+        authority_issue(host, names, now_ms) != STATUS_OK)
         return;
     memcpy(authority->names, names, sizeof names);
     authority->issued_ms = now_ms;
@@ -251,6 +256,7 @@ int host_authority_open(struct host *host)
         return HOST_EXIT_FAILURE;
     buffer_init(&authority->chain, CERT_CHAIN_MAX);
     buffer_init(&authority->key, CERT_KEY_MAX);
+    buffer_init(&authority->repaired, CERT_CHAIN_MAX);
     authority->file = strrchr(path, '/') + 1;
     (void)snprintf(authority->folder, sizeof authority->folder, "%.*s",
                    (int)(authority->file - path), path);
@@ -259,8 +265,8 @@ int host_authority_open(struct host *host)
     if (!authority->is_self_signed)
         return HOST_EXIT_OK;
     authority_names(host, names);
-    return authority_issue(host, names, host->wall_ms, false) == STATUS_OK ? HOST_EXIT_OK
-                                                                           : HOST_EXIT_CONFIG;
+    return authority_issue(host, names, host->wall_ms) == STATUS_OK ? HOST_EXIT_OK
+                                                                    : HOST_EXIT_CONFIG;
 }
 
 void host_authority_close(struct host *host)
@@ -272,6 +278,7 @@ void host_authority_close(struct host *host)
     authority_forget(authority);
     buffer_close(&authority->chain);
     buffer_close(&authority->key);
+    buffer_close(&authority->repaired);
     host_wipe(authority, sizeof *authority);
     free(authority);
     host->authority = NULL;

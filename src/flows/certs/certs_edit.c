@@ -71,7 +71,11 @@ static bool add_written(struct flow *base, const struct result *result)
     (void)snprintf(key, sizeof key, KEY_NAME "%s", add->facts.names[add->added++]);
     certs_op(&add->base, add_written, OP_PUT, key);
     base->op.kv.body = slice_text(add->base.text);
-    base->op.condition = add->mode == CERT_ADD_FIRST_AUTHORITY ? CONDITION_ABSENT : 0;
+    if (add->mode == CERT_ADD_NEXT_AUTHORITY) {
+        base->op.condition = add->etag ? CONDITION_MATCH : CONDITION_ABSENT;
+        base->op.etags[0] = add->etag;
+        base->op.etag_count = add->etag != 0;
+    }
     return true;
 }
 
@@ -105,6 +109,9 @@ const char *certs_add(struct certs_add *add, struct slice chain, struct slice ke
     if ((error = certs->config.crypto.inspect(chain, key, &add->facts)))
         return error;
     if (add->mode != CERT_ADD_NAMES) {
+        const struct cert_entry *old = certs_entry(add->base.certs, KEY_NAME CERT_AUTHORITY, false);
+
+        add->etag = old && certs_is_served(old) ? old->etag : 0;
         if (!add->facts.is_authority)
             return "the certificate is not that of a certificate authority";
         add->facts.name_count = 1;

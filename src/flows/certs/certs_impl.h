@@ -158,6 +158,8 @@ void certs_save_again(struct certs *certs);
 void certs_follow_routes(struct certs *certs);
 /* Returns whether two thirds of a certificate's lifetime have passed, or there is none. */
 bool certs_is_old(const struct certs *certs, const json_t *record);
+/* Returns whether the driver has been given the certificate that is in the record. */
+bool certs_is_served(const struct cert_entry *entry);
 /* Returns whether a valid wildcard of the operator's replaces an entry that is due for an order. */
 bool certs_is_covered(struct certs *certs, const struct cert_entry *entry);
 /* Returns whether the name of an entry needs an order. */

@@ -104,6 +104,11 @@ static uint64_t mirror_hash(const char *text)
     return text[0] ? hash_xxh64(0, text, strlen(text)) | 1 : 0;
 }
 
+bool certs_is_served(const struct cert_entry *entry)
+{
+    return entry->served == mirror_hash(cert_text(entry->record, "chain"));
+}
+
 /* A name may be too long for a file name. */
 static void mirror_save(const struct certs *certs, struct cert_entry *entry)
 {
@@ -263,7 +268,7 @@ static bool mirror_is_unusable(struct certs *certs, const struct cert_entry *ent
 {
     const struct cert_entry *key;
 
-    if (entry->served == mirror_hash(cert_text(entry->record, "chain")))
+    if (certs_is_served(entry))
         return false;
     key = certs_entry(certs, KEY_DATA, false);
     return key && certs_has_key(certs, key->record);
@@ -353,7 +358,7 @@ static struct cert_view mirror_view(struct certs *certs, const struct cert_entry
                              .chain = cert_text(record, "chain"),
                              .sealed_key = cert_text(record, "key")};
 
-    if (view.state != CERT_PENDING && entry->served != mirror_hash(cert_text(record, "chain")))
+    if (view.state != CERT_PENDING && !certs_is_served(entry))
         view.error = "this peer cannot decrypt the private key";
     else if (!view.error && view.state != CERT_VALID && entry->is_wanted &&
              !certs->config.directory[0])

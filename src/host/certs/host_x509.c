@@ -12,6 +12,7 @@
 #include "os/host_secret.h"
 
 #define ACME_IDENTIFIER_OID "1.3.6.1.5.5.7.1.31"
+#define NO_EXPIRY "99991231235959Z" /* RFC 5280, 4.1.2.5 */
 
 /* Returns a BIO that reads PEM. An empty password, here and below, keeps OpenSSL from prompting. */
 static BIO *x509_reader(struct slice pem)
@@ -186,21 +187,25 @@ static bool x509_extend(X509 *certificate, X509 *issuer, int nid, const char *va
     return is_added;
 }
 
-/* Strict verifiers, such as Python's, require all of these extensions. */
+/* Strict verifiers, such as Python's, require all of these extensions. OpenSSL would write an empty
+ * key identifier for a certificate that signs itself, or if the issuer has none. */
 static bool x509_fill(X509 *certificate, X509 *issuer, const struct host_x509_order *order)
 {
+    ASN1_TIME *not_after = X509_getm_notAfter(certificate);
     uint64_t serial;
 
     host_random(&serial, sizeof serial);
     return X509_set_version(certificate, X509_VERSION_3) &&
            ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), serial >> 1 | 1) &&
-           ASN1_TIME_set(X509_getm_notBefore(certificate), (time_t)(order->from_ms / 1000)) &&
-           ASN1_TIME_set(X509_getm_notAfter(certificate), (time_t)(order->until_ms / 1000)) &&
+           ASN1_TIME_set(X509_getm_notBefore(certificate), 0) &&
+           (order->names ? !!ASN1_TIME_set(not_after, (time_t)(order->until_ms / 1000))
+                         : ASN1_TIME_set_string_X509(not_after, NO_EXPIRY)) &&
            X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_ASC,
                                       (const uint8_t *)order->subject, -1, -1, 0) &&
            X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) &&
            x509_extend(certificate, issuer, NID_subject_key_identifier, "hash") &&
-           x509_extend(certificate, issuer, NID_authority_key_identifier, "keyid") &&
+           (issuer == certificate || !X509_get0_subject_key_id(issuer) ||
+            x509_extend(certificate, issuer, NID_authority_key_identifier, "keyid")) &&
            x509_extend(certificate, issuer, NID_basic_constraints,
                        order->names ? "critical,CA:FALSE" : "critical,CA:TRUE,pathlen:0") &&
            x509_extend(certificate, issuer, NID_key_usage,
@@ -210,27 +215,62 @@ static bool x509_fill(X509 *certificate, X509 *issuer, const struct host_x509_or
              x509_extend(certificate, issuer, NID_subject_alt_name, order->names)));
 }
 
-bool host_x509_issue(const struct host_x509_order *order, struct buffer *chain, struct buffer *pem)
+static X509 *x509_read(struct slice pem)
+{
+    BIO *in = x509_reader(pem);
+    X509 *certificate = in ? PEM_read_bio_X509(in, NULL, NULL, (char[]){""}) : NULL;
+
+    BIO_free(in);
+    ERR_clear_error();
+    return certificate;
+}
+
+/* Appends a certificate for `key`. */
+static bool x509_certify(const struct host_x509_order *order, EVP_PKEY *key, struct buffer *chain)
 {
     bool has_issuer = order->issuer.size > 0;
-    BIO *in = x509_reader(order->issuer), *out = BIO_new(BIO_s_mem());
-    X509 *certificate = X509_new();
-    X509 *issuer = has_issuer && in ? PEM_read_bio_X509(in, NULL, NULL, (char[]){""}) : NULL;
-    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
+    BIO *out = BIO_new(BIO_s_mem());
+    X509 *certificate = X509_new(), *issuer = has_issuer ? x509_read(order->issuer) : NULL;
     EVP_PKEY *signer = has_issuer ? x509_read_key(order->issuer_key) : NULL;
     bool is_written = out && certificate && key && (!has_issuer || (issuer && signer)) &&
                       X509_set_pubkey(certificate, key) &&
                       x509_fill(certificate, has_issuer ? issuer : certificate, order) &&
                       X509_sign(certificate, has_issuer ? signer : key, EVP_sha256()) > 0 &&
-                      PEM_write_bio_X509(out, certificate) && x509_write_key(key, pem);
+                      PEM_write_bio_X509(out, certificate);
 
     EVP_PKEY_free(signer);
-    EVP_PKEY_free(key);
     X509_free(issuer);
     X509_free(certificate);
-    BIO_free(in);
     ERR_clear_error();
     return x509_take(out, is_written, chain);
+}
+
+bool host_x509_issue(const struct host_x509_order *order, struct buffer *chain, struct buffer *pem)
+{
+    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
+    bool is_written = x509_write_key(key, pem) && x509_certify(order, key, chain);
+
+    EVP_PKEY_free(key);
+    return is_written;
+}
+
+bool host_x509_repair(struct slice authority, struct slice pem, struct buffer *chain)
+{
+    X509 *old = x509_read(authority);
+    EVP_PKEY *key = x509_read_key(pem);
+    char name[64] = "";
+    bool is_repaired =
+        old && X509_self_signed(old, 0) == 1 &&
+        X509_NAME_entry_count(X509_get_subject_name(old)) == 1 &&
+        X509_NAME_get_text_by_NID(X509_get_subject_name(old), NID_commonName, name, sizeof name) >
+            0 &&
+        slice_has_prefix(slice_text(name), slice_text(HOST_X509_AUTHORITY)) &&
+        strcmp((const char *)ASN1_STRING_get0_data(X509_get0_notAfter(old)), NO_EXPIRY) != 0 &&
+        x509_certify(&(struct host_x509_order){.subject = name}, key, chain);
+
+    EVP_PKEY_free(key);
+    X509_free(old);
+    return is_repaired;
 }
 
 /* --- inspecting */
