@@ -24,8 +24,10 @@
 #include "proxy/host_proxy.h"
 
 #define DRAIN_US INSTANT_MS(200)
-#define ROUNDS_MAX 16u     /* of events that effects cause at once, in one turn */
-#define START_SECONDS 2.   /* until what only a start needs has run */
+#define CLOSING_US INSTANT_MS(1500) /* the last part of a stop, in which no client is accepted */
+#define LONG_US INSTANT_S(1)        /* a request that has run so long may not finish in that time */
+#define ROUNDS_MAX 16u              /* of events that effects cause at once, in one turn */
+#define START_SECONDS 2.            /* until what only a start needs has run */
 #define TIMER_SKIPS_MAX 8u /* turns in a row the node's timer waits while datagrams flood in */
 
 void host_refresh(struct host *host)
@@ -203,6 +205,36 @@ static void host_last_step(struct host *host)
     host_step(host, &stop);
 }
 
+/* Returns whether a request is in progress that began before the stop, or that takes long. */
+static bool host_has_long_request(struct host *host)
+{
+    instant told_at = host->stop_at - (HOST_STOP_US - CLOSING_US);
+    instant began_by = host->now > told_at + LONG_US ? host->now - LONG_US : told_at;
+
+    return host_http_has_request(host->http, began_by) ||
+           host_proxy_has_request(host->proxy, began_by) || host->is_auditing;
+}
+
+/* A stop has two parts. The peer serves as usual while it waits for long requests, so that they do
+ * not keep other clients waiting. Then it closes its listeners, and has CLOSING_US for the rest. */
+static void host_stop_step(struct host *host)
+{
+    bool is_left;
+
+    if (!host->is_closing && host->exit == HOST_EXIT_OK && !host->is_ended &&
+        host->now < host->stop_at && host_has_long_request(host)) {
+        (void)host_is_drained(host);
+        return;
+    }
+    if (!host->is_closing)
+        host->stop_at = instant_add(host->now, CLOSING_US);
+    host->is_closing = true;
+    is_left = host_proxy_leave(host->proxy);
+    is_left &= host_http_drain(host->http);
+    if ((host_is_drained(host) && is_left && !host->is_auditing) || host->now >= host->stop_at)
+        host_last_step(host);
+}
+
 static void host_on_prepare(struct ev_loop *loop, ev_prepare *watcher, int events)
 {
     struct host *host = watcher->data;
@@ -219,14 +251,8 @@ static void host_on_prepare(struct ev_loop *loop, ev_prepare *watcher, int event
     else
         host->is_restless = true;
     host_http_release(host->http);
-    if (host->is_stopping) {
-        bool is_left = host_proxy_leave(host->proxy);
-
-        if ((host_http_drain(host->http) && is_left && host_is_drained(host) &&
-             !host->is_auditing) ||
-            host->now >= host->stop_at)
-            host_last_step(host);
-    }
+    if (host->is_stopping)
+        host_stop_step(host);
     host_set_timer(host);
 }
 
@@ -283,11 +309,12 @@ void host_loop_close(struct host *host)
 void host_stop(struct host *host, int status)
 {
     if (host->is_stopping) {
+        host->is_closing = true;
         host->stop_at = host->now;
         return;
     }
     host->is_stopping = true;
     host->exit = status;
-    host->stop_at = instant_add(host->now, HOST_STOP_US);
+    host->stop_at = instant_add(host->now, HOST_STOP_US - CLOSING_US);
     host_notify("STOPPING=1");
 }

@@ -1,6 +1,7 @@
 /* proxy_test.c: requests for a service through two real peers; routes and instances are told to the
  * first. The service is that one's own API: a server that keeps connections. */
 #include <netinet/in.h>
+#include <signal.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -160,6 +161,62 @@ TEST(test_a_client_has_one_rate_at_all_peers)
     answered = 0;
     cluster_await(is_limited, &answered, 20, "a peer that has heard of the other");
     assert_in_range(answered, 0, 40);
+}
+
+/* Sends a request through the first peer, has the service begin its response, and returns the
+ * client's socket. */
+static int begin_exchange(int service, const char *request, const char *response, int *server)
+{
+    struct sockaddr_in name = {
+        .sin_family = AF_INET, .sin_port = htons(other.port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    int client = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    char got[1024];
+
+    assert_int_equal(connect(client, (struct sockaddr *)&name, sizeof name), 0);
+    assert_int_equal(send(client, request, strlen(request), 0), strlen(request));
+    assert_true((*server = accept(service, NULL, NULL)) >= 0);
+    assert_true(recv(*server, got, sizeof got, 0) > 0);
+    assert_int_equal(send(*server, response, strlen(response), 0), strlen(response));
+    assert_true(recv(client, got, sizeof got, 0) > 0);
+    return client;
+}
+
+static bool is_draining(void *peer)
+{
+    struct client fresh = client_at(((struct peer *)peer)->http);
+    unsigned status = client_get(&fresh, "/readyz").status;
+
+    client_close(&fresh);
+    assert_int_not_equal(status, 0);
+    return status == 503;
+}
+
+TEST(test_a_stopping_peer_serves_new_clients_while_it_waits_for_a_download)
+{
+    struct peer *peer = &cluster.peers[0];
+    int service = service_open("/v1/services/slow/slow-1"), servers[3], clients[3];
+    char got[8];
+
+    assert_int_equal(tell("PUT", "/v1/routes/slow", "{\"service\":\"slow\",\"host\":\"s\"}"), 201);
+    clients[0] = begin_exchange(service, "GET / HTTP/1.1\r\nHost: s\r\n\r\n",
+                                "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\na", &servers[0]);
+    clients[1] = begin_exchange(
+        service, "GET / HTTP/1.1\r\nHost: s\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n",
+        "HTTP/1.1 101 OK\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n", &servers[1]);
+    assert_int_equal(kill(peer->pid, SIGTERM), 0);
+    cluster_await(is_draining, peer, 20, "a peer that is stopping");
+    clients[2] = begin_exchange(service, "GET / HTTP/1.1\r\nHost: s\r\n\r\n",
+                                "HTTP/1.1 204 No Content\r\n\r\n", &servers[2]);
+    assert_int_equal(send(servers[0], "b", 1, 0), 1);
+    assert_int_equal(recv(clients[0], got, sizeof got, 0), 1);
+    assert_true(recv(clients[1], got, sizeof got, 0) <= 0);
+    assert_int_equal(proc_wait(peer->pid, 20000), 0);
+    peer->pid = 0;
+    for (unsigned i = 0; i < 3; i++) {
+        close(clients[i]);
+        close(servers[i]);
+    }
+    close(service);
 }
 
 TEST_FILE(setup, cluster_down);

@@ -112,7 +112,8 @@ struct host {
     bool is_sending;          /* peers are sent bytes that lie in there when the turn ends */
     unsigned timer_skips;     /* turns the node's timer has waited for datagrams */
     bool is_restless;         /* work is left: the next turn must not wait */
-    bool is_stopping;         /* clients are let go */
+    bool is_stopping;         /* it was told to stop, and finishes the requests in progress */
+    bool is_closing;          /* it accepts no more clients, and disconnects the others */
     bool is_ending, is_ended; /* the node writes its last; it did */
     instant drained_at; /* when other peers have stopped forwarding requests; 0: not draining */
     instant stop_at;    /* the end of a graceful stop, or of this part of it */

@@ -25,6 +25,7 @@ struct host_request {
     uint32_t slot; /* of the edge */
     instant begun; /* 0: host_admit does not count it */
     size_t size;   /* bytes it brought */
+    bool may_wait; /* it is a long poll */
     struct host_conn *conn;
     struct list in_requests;
 };
@@ -45,6 +46,8 @@ struct host_conn {
     uint64_t client;     /* hash of it, or 0 */
     struct host_origin origin;
     instant opened;
+    uint64_t seen_requests; /* during a stop: how many requests it had sent at `seen_at` */
+    instant seen_at;
     /* Where it came in, until it is known which HTTP it speaks. */
     const struct host_http_listener *door;
     unsigned slice_iteration; /* the loop iteration in which its script last ran */
@@ -151,6 +154,10 @@ void host_http_hold(struct host_http *http, bool is_held);
 /* host_http_expire ends what is too slow. host_http_deadline tells when that is next due. */
 void host_http_expire(struct host_http *http);
 instant host_http_deadline(const struct host_http *http);
+/* host_http_has_request returns whether a request that began by that time is still in progress,
+ * apart from streams and long polls. A stop calls it in every loop iteration, and a request counts
+ * as begun when a call first sees it. */
+bool host_http_has_request(struct host_http *http, instant began_by);
 /* host_http_drain stops listening and closes idle connections; true when none is left. */
 bool host_http_drain(struct host_http *http);
 

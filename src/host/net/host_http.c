@@ -392,6 +392,31 @@ static void host_http_let_go(struct host_http *http, struct host_conn *conn)
     }
 }
 
+static bool host_http_is_working(const struct host_conn *conn)
+{
+    if (conn->is_lingering || edge_conn_is_stream(conn->edge))
+        return false;
+    if (!list_is_empty(&conn->requests))
+        return !list_entry(conn->requests.next, struct host_request, in_requests)->may_wait;
+    return conn->is_paused || edge_conn_is_uploading(conn->edge) || !host_http_is_idle(conn);
+}
+
+bool host_http_has_request(struct host_http *http, instant began_by)
+{
+    bool is_found = false;
+
+    list_each (struct host_conn, conn, &http->conns, in_conns) {
+        struct edge_client client = {.requests = 0};
+
+        edge_conn_show(conn->edge, &client);
+        if (conn->seen_at == 0 || conn->seen_requests != client.requests)
+            conn->seen_at = http->host->now;
+        conn->seen_requests = client.requests;
+        is_found |= conn->seen_at <= began_by && host_http_is_working(conn);
+    }
+    return is_found;
+}
+
 bool host_http_drain(struct host_http *http)
 {
     if (!http->is_leaving) {

@@ -418,6 +418,20 @@ bool host_proxy_tally(void *context, unsigned index, struct edge_tally *tally)
     return true;
 }
 
+static bool proxy_is_upgraded(const struct host_proxy_client *client)
+{
+    return client->is_tunnel && client->port == 0;
+}
+
+bool host_proxy_has_request(struct host_proxy *proxy, instant began_by)
+{
+    for (unsigned wait = PROXY_WAIT_MOVE; proxy && wait < PROXY_WAIT_LINGER; wait++)
+        list_each (struct host_proxy_client, client, &proxy->waits[wait], timed.in_waits)
+            if (client->is_asking && client->began <= began_by && !proxy_is_upgraded(client))
+                return true;
+    return false;
+}
+
 bool host_proxy_leave(struct host_proxy *proxy)
 {
     if (!proxy)
@@ -441,6 +455,10 @@ bool host_proxy_leave(struct host_proxy *proxy)
     if (proxy->host->is_stopping && !proxy->host->is_ending)
         proxy_tell_spent(proxy);
     proxy->patience[PROXY_WAIT_NEXT] = LEAVING_US;
+    list_each_safe (struct host_proxy_client, client, &proxy->waits[PROXY_WAIT_TUNNEL],
+                    timed.in_waits)
+        if (proxy_is_upgraded(client))
+            host_proxy_client_free(client);
     return proxy->count == 0;
 }
 

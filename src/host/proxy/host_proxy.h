@@ -124,6 +124,7 @@ struct host_proxy_client {
     char text[ADDRESS_TEXT_MAX]; /* from, without its port */
     /* the request: */
     bool is_asking; /* it was read, and its answer has not left */
+    instant began;
     bool is_head, is_http10, is_idempotent;
     struct proxy_target *inner; /* the proxy's `site` or `s3`, if it is for one of those */
     bool may_move;              /* another instance may be asked while this one is silent */
@@ -399,6 +400,9 @@ void host_proxy_spent(struct host *host, const struct spent *row);
 edge_traffic_at host_proxy_traffic;
 /* host_proxy_tally is its edge_tally_at. */
 edge_tally_at host_proxy_tally;
+/* host_proxy_has_request returns whether a request or a TCP connection that began by that time is
+ * still in progress. WebSockets do not count, because they never finish. The proxy may be NULL. */
+bool host_proxy_has_request(struct host_proxy *proxy, instant began_by);
 /* host_proxy_leave stops listening and lets clients go that ask for nothing; true when none is
  * left.
  */

@@ -99,6 +99,7 @@ static void client_begin(struct host_proxy_client *client, struct proxy_head *he
     bool needs_filter = proxy_filter_is_needed(&client->options);
 
     client->is_asking = true;
+    client->began = client->proxy->host->now;
     client->is_counted = client->is_login_late = false;
     client->is_answered = client->is_tunnel = client->is_shut = false;
     client->is_head = slice_equal(head->method, slice_text("HEAD"));

@@ -167,6 +167,7 @@ static void stream_begin(struct host_proxy_client *client)
     memset(&none, 0, sizeof none);
     (void)setsockopt(client->io.fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
     client->is_asking = client->up.is_kept = true;
+    client->began = client->proxy->host->now;
     client->up.body = client->down.body = (struct proxy_body){.framing = PROXY_ENDLESS};
     if (client->protocol > 0) {
         struct host_proxy_room *out = host_proxy_room(client->up.rooms, &client->up.out);
