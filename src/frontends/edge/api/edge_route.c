@@ -579,14 +579,16 @@ static bool edge_route_conditions(struct edge_call *call)
 #define TAG_ROUTES KEY_ROUTES " /v1/files/{bucket}/{path...} /v1/s3/buckets/{ns}/policy"
     static const struct {
         enum edge_field field;
-        bool is_refused; /* by the listed routes; otherwise by all others */
-        const char *name, *patterns;
+        const char *name, *patterns; /* the routes that implement the header */
     } rows[] = {
-        {EDGE_FIELD_CONTEXT, false, "Gossamer-Context", KEY_ROUTES},
-        {EDGE_FIELD_IF_MATCH, false, "If-Match", TAG_ROUTES},
-        {EDGE_FIELD_IF_NONE_MATCH, false, "If-None-Match", TAG_ROUTES " /v1/redis/{ns}/{key...}"},
-        {EDGE_FIELD_IDEMPOTENCY_KEY, true, "Idempotency-Key",
-         "/v1/files/{bucket}/{path...} /v1/history/{ns}/{key...} /v1/rollback/{ns}"},
+        {EDGE_FIELD_CONTEXT, "Gossamer-Context", KEY_ROUTES},
+        {EDGE_FIELD_IF_MATCH, "If-Match", TAG_ROUTES},
+        {EDGE_FIELD_IF_NONE_MATCH, "If-None-Match", TAG_ROUTES " /v1/redis/{ns}/{key...}"},
+        {EDGE_FIELD_IF_UNMODIFIED_SINCE, "If-Unmodified-Since",
+         "/v1/kv/{ns}/{key...} /v1/files/{bucket}/{path...}"},
+        {EDGE_FIELD_IDEMPOTENCY_KEY, "Idempotency-Key",
+         KEY_ROUTES " /v1/redis/{ns}/{key...} /v1/locks/{ns}/{name...} /v1/txn/{ns}/{table...} "
+                    "/v1/txn/{ns} /v1/batch /v1/sql"},
     };
 
     /* A generated key is new, so If-None-Match always holds for it. */
@@ -595,8 +597,7 @@ static bool edge_route_conditions(struct edge_call *call)
         return true;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         if (call->head->seen[rows[i].field] &&
-            edge_words_have(rows[i].patterns, slice_text(call->route->pattern)) ==
-                rows[i].is_refused)
+            !edge_words_have(rows[i].patterns, slice_text(call->route->pattern)))
             return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
                                "this route does not support the header ", rows[i].name);
     return true;
