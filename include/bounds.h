@@ -48,7 +48,6 @@
 #define PARTITION_BITS_DEFAULT 14 /* largest/mean load 1.02 at 10 peers */
 
 #define NAMESPACES_MAX 5000    /* with settings of their own: 4,096 buckets, and databases */
-#define NAMESPACES_OLD_MAX 256 /* the same for a peer of 0.2.0 */
 #define QUOTAS_MAX 256         /* namespaces with a quota; each has a counter for every partition */
 #define NAMESPACES_GONE_MAX 1024      /* whose settings were deleted: so many are remembered */
 #define NAMESPACE_RECORD_SIZE_MAX 128 /* bytes of one record of settings */

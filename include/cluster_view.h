@@ -207,7 +207,7 @@ struct result_cluster {
     uint64_t stamps_ahead_ms; /* how far a wrong clock has left new timestamps ahead, or 0 */
     struct label future_history; /* a namespace whose history begins in the future, or empty */
     uint32_t seeds, seeds_silent;
-    struct label too_old; /* a peer that was recently refused because of its version, or empty */
+    struct label other_release; /* a peer that is refused because of its release, or empty */
     bool is_split;        /* this peer recently met a second cluster with the same key */
     uint64_t key_id_seen; /* a cluster key id that peers used and we do not have, 0: none */
     uint64_t key_id_ours;

@@ -197,7 +197,6 @@ struct edge_config {
     edge_quota_of *quota;        /* NULL: no namespace has one */
     edge_is_joined *joined;      /* NULL: always */
     edge_is_joined *isolated;    /* no majority of the peers is reachable; NULL: never */
-    edge_is_joined *upgraded;    /* no peer runs an older release; NULL: none does */
     edge_member_at *member;      /* NULL: no members are known */
     edge_memory_of *memory;      /* NULL: unknown */
     edge_closed *closed;         /* NULL: requests cannot affect other connections */

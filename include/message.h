@@ -77,16 +77,10 @@ struct self_record {
     uint16_t http_port;
     struct label name, host, zone;
     struct slice tags; /* a decoded record: in the bytes it was read from */
-    uint32_t features; /* FEATURE_* and RELEASE_*; other bits are reserved */
+    uint32_t features; /* FEATURE_SCALES; stored records may have other bits, which are ignored */
 };
 #define SELF_BEHIND_TAGS (4 + SIGNATURE_SIZE) /* bytes: features and signature end the record */
 #define FEATURE_SCALES 8u                     /* the peer has an autoscaler */
-/* The bits that announce a release (proto/CHANGING.md). A peer has all bits of a release or is
- * older. */
-#define RELEASE_PREVIOUS                                                                           \
-    0x1FF77u /* 0.2.0, which tests them one by one; older peers are refused                        \
-              */
-#define RELEASE_CURRENT 0x1A0000u
 #define SELF_LEFT 1u       /* the subject left: the only source of RANK_LEFT */
 #define SELF_FULL 2u       /* its disk takes no new values */
 #define SELF_NO_RESERVE 4u /* its disk takes no repairs either */
@@ -162,7 +156,7 @@ enum eviction_policy {
     EVICTION_NONE,
     EVICTION_ANY_KEY,
     EVICTION_TTL_ONLY,
-    /* Older peers do not know the others. Every even one evicts only keys with a TTL. */
+    /* Every policy with an even number evicts only keys with a TTL. */
     EVICTION_ANY_LFU,
     EVICTION_TTL_LFU,
     EVICTION_ANY_RANDOM,

@@ -239,9 +239,7 @@ bool place_spaces_is_strong(const struct place_spaces *spaces, struct slice name
 /* place_spaces_is_together returns whether a namespace has placement=together. LOG_NAMESPACE has
  * it from the first such namespace on, so that their class stays in use. */
 bool place_spaces_is_together(const struct place_spaces *spaces, struct slice name);
-/* place_spaces_had_together returns whether any namespace ever had it, and
- * place_spaces_has_together whether one other than LOG_NAMESPACE has it now. */
-bool place_spaces_had_together(const struct place_spaces *spaces);
+/* place_spaces_has_together returns whether one other than LOG_NAMESPACE has it. */
 bool place_spaces_has_together(const struct place_spaces *spaces);
 /* place_spaces_class returns the class of a namespace's rows. */
 unsigned place_spaces_class(const struct place_spaces *spaces, const struct place *place,

@@ -9,6 +9,10 @@
 #include "status.h"
 #include "types.h"
 
+/* The version of everything that peers send to each other. Every stream and datagram starts with
+ * it, and peers with different numbers refuse each other (proto/CHANGING.md). */
+#define PEER_PROTOCOL 3u
+
 /* Where random bytes come from: the operating system, or a seed in the simulator. */
 struct seal_entropy {
     void (*fill)(void *context, void *into, size_t size); /* always succeeds */
@@ -157,8 +161,8 @@ struct seal_opened {
 };
 
 /* seal_datagram_open opens one received packet into `room` of DATAGRAM_SIZE_MAX bytes. Nothing
- * changes unless it opens. OK; BAD for a shape no sender makes; FOREIGN for another magic or
- * version; UNKNOWN_KEY; UNKNOWN_PEER when neither the table nor the packet has the sender's key or
+ * changes unless it opens. OK; BAD for a shape no sender makes; FOREIGN for another magic;
+ * UNSUPPORTED for another PEER_PROTOCOL; UNKNOWN_KEY; UNKNOWN_PEER when neither the table nor the packet has the sender's key or
  * epoch, or the table has no room for it; BAD_SEAL; REPLAY. */
 enum status seal_datagram_open(struct seal *seal, struct slice packet, uint8_t *room,
                                struct seal_opened *opened) MUST_USE;
@@ -211,7 +215,8 @@ void seal_stream_delete(struct seal_stream *stream);
 enum status seal_stream_begin(struct seal_stream *stream, struct writer *out) MUST_USE;
 /* seal_stream_feed consumes received bytes up to the next event and advances `in`; what must be
  * sent is appended to `out` (SEAL_STREAM_HANDSHAKE_MAX bytes suffice; after READY, nothing). Call
- * again until MORE. OK; FOREIGN for another protocol or version; UNKNOWN_KEY when the handshake
+ * again until MORE. OK; FOREIGN if the other side is no peer; UNSUPPORTED if it has another
+ * PEER_PROTOCOL; UNKNOWN_KEY when the handshake
  * fails and the other side's primary key is not in our ring; BAD_SEAL for another failed handshake
  * (as with another cluster) or record; BAD for a length out of bounds; FULL when `out` is; MEMORY;
  * CLOSED after any earlier failure. After anything but OK the connection must be closed. */

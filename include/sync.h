@@ -83,8 +83,6 @@ struct sync_config {
     /* Tells whether we hold rows of `partition` without owning it and have offered them to `peer`:
      * what a round of sync_take may pull from us. NULL: never. */
     bool (*is_offered)(void *context, uint64_t peer, uint16_t partition);
-    /* Returns whether `peer` can locate a difference from a digest. NULL: no peer can. */
-    bool (*can_locate)(void *context, uint64_t peer);
     void *context;
 };
 

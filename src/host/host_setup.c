@@ -301,11 +301,6 @@ static uint64_t host_quota_of(void *context, struct slice ns)
     return node_quota_limit(host_node(context), ns);
 }
 
-static bool host_is_upgraded(void *context)
-{
-    return node_is_upgraded(host_node(context));
-}
-
 static bool host_is_isolated(void *context)
 {
     return node_is_isolated(host_node(context));
@@ -350,7 +345,6 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .full = host_is_out_of_quota,
         .quota = host_quota_of,
         .isolated = host_is_isolated,
-        .upgraded = host_is_upgraded,
         .awaited = host_number(host, SETTING_RESP_CONFLICT) != 0 ? host_is_awaited : NULL,
         .member = host_member_at,
         .memory = host_memory,

@@ -82,7 +82,7 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
 }
 
 /* Records what traces, request rates and restores need to know of a message. False: it is ignored,
- * because a namespace lock fences its sender, or the sender is too old to know the placement. */
+ * because a namespace lock fences its sender. */
 static bool message_came(struct node *node, uint64_t peer, const struct frame *frame,
                          const struct message *message)
 {
@@ -91,11 +91,6 @@ static bool message_came(struct node *node, uint64_t peer, const struct frame *f
     if (message->kind == MESSAGE_NAMESPACE && frame->request != 0 &&
         !node_nslock_has_lease(node, frame->request))
         return false; /* a late proposal: the namespace may have keys by now */
-    if (node_peer_is_too_old(node, peer) && message->kind != MESSAGE_JOIN &&
-        message->kind != MESSAGE_JOINED && message->kind != MESSAGE_SELF) {
-        node_peer_refuse(node, peer, node_peer_name(node, peer));
-        return false; /* those three announce its upgrade */
-    }
     node_traced_came(node, peer, message);
     node_pace_came(node, peer, frame, message);
     if (message->kind == MESSAGE_AE_DIFF) /* a new replica gets the floor with its rows */

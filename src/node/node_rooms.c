@@ -51,7 +51,7 @@ static size_t rooms_sign(void *context, uint64_t incarnation, uint16_t flags, ui
         .host = node->config.host,
         .zone = node->config.zone,
         .tags = node->config.tags,
-        .features = RELEASE_PREVIOUS | RELEASE_CURRENT | node->config.features};
+        .features = node->config.features};
     memcpy(record->public_key, node->config.identity->public_key, PUBLIC_KEY_SIZE);
     memcpy(record->addresses, node->config.addresses, sizeof(record->addresses));
     ensure(wire_self_encode(record, node->keyring.cluster_id, &out) == STATUS_OK);

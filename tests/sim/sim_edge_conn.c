@@ -67,13 +67,6 @@ static bool conn_is_joined(void *context)
     return node_is_joined(peer->node);
 }
 
-static bool conn_is_upgraded(void *context)
-{
-    const struct sim_node *peer = context;
-
-    return node_is_upgraded(peer->node);
-}
-
 static bool conn_is_isolated(void *context)
 {
     const struct sim_node *peer = context;
@@ -146,7 +139,6 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
                                      .awaited = conn_is_awaited,
                                      .joined = conn_is_joined,
                                      .isolated = conn_is_isolated,
-                                     .upgraded = conn_is_upgraded,
                                      .closed = conn_touched,
                                      .settings = &cluster,
                                      .setting_count = front->is_cluster_mode,

@@ -1,6 +1,6 @@
 /* seal_datagram.c: one packet.
  *
- *   0      magic and version u8 | flags u8 | key id u16 | sender id8 | counter u64    in clear
+ *   0      MAGIC + protocol u8  | flags u8 | key id u16 | sender id8 | counter u64    in clear
  *   20     [F_HELLO: public key 32 | packet epoch 8]                                  in clear
  *   20/60  sealed ( stamp 8 | messages ) | tag 16
  *
@@ -19,7 +19,7 @@
 #include "ensure.h"
 #include <sodium.h>
 
-#define MAGIC 0xC0u /* high half of the first byte */
+#define MAGIC 0xC0u /* the two highest bits of the first byte */
 #define F_HELLO 0x01u
 #define HEADER_SIZE 20
 #define HELLO_SIZE 40
@@ -31,6 +31,7 @@
 #define SILENCE 8 /* packets without an answer after which the hello is sent again */
 
 _Static_assert(HEADER_SIZE + HELLO_SIZE + 8 + TAG_SIZE == DATAGRAM_OVERHEAD, "as counted there");
+_Static_assert(PEER_PROTOCOL < 64, "it shares a byte with MAGIC");
 _Static_assert(NONCE_SIZE == 24, "epoch, sender, counter");
 
 /* The clear part of a packet. */
@@ -69,7 +70,7 @@ static void surround(struct frame_of *around, const struct seal *seal, const str
 
 static void clear_write(struct writer *out, const struct seal *seal, const struct clear *clear)
 {
-    write_u8(out, MAGIC | SEAL_VERSION);
+    write_u8(out, MAGIC | PEER_PROTOCOL);
     write_u8(out, clear->has_hello ? F_HELLO : 0);
     write_u16(out, clear->key_id);
     write_u64(out, clear->sender);
@@ -140,8 +141,8 @@ static enum status clear_read(struct slice packet, struct clear *clear)
     clear->sender = read_u64(&in);
     clear->counter = read_u64(&in);
     clear->has_hello = (flags & F_HELLO) != 0;
-    if (packet.size > 0 && version != (MAGIC | SEAL_VERSION))
-        return STATUS_FOREIGN;
+    if (packet.size > 0 && version != (MAGIC | PEER_PROTOCOL))
+        return (version & MAGIC) == MAGIC ? STATUS_UNSUPPORTED : STATUS_FOREIGN;
     if (clear->has_hello) {
         clear->public_key = read_slice(&in, PUBLIC_KEY_SIZE).data;
         clear->epoch = read_u64(&in);

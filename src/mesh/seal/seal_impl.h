@@ -8,8 +8,6 @@
 #include "seal.h"
 #include "seal_window.h"
 
-#define SEAL_VERSION 1u
-
 /* One packet epoch of a peer that we keep numbers for. */
 struct seal_epoch {
     bool is_known;

@@ -8,7 +8,7 @@
  *   READY                                  <-------- header | empty record
  *   records    ------------------------>   <------------------------ records
  *
- *   preamble  magic u32 | version u8 | key id u16 | purpose u8 (0 member, 1 guest, 2 bulk link)
+ *   preamble  magic u32 | protocol u8 | key id u16 | purpose u8 (0 member, 1 guest, 2 bulk link)
  *   record    length u16 | secretstream ( stamp 8 | plain ), length is that of what follows
  *
  * Both preambles leave at once, so that a wrong cluster key can be named on either side, and both
@@ -99,7 +99,7 @@ enum status seal_stream_begin(struct seal_stream *stream, struct writer *out)
     stream->ticket = stream->seal->ring.ticket;
     stream->is_guest = stream->is_initiator && stream->ticket.uses > 0;
     write_u32(&ours, MAGIC);
-    write_u8(&ours, STREAM_VERSION);
+    write_u8(&ours, PEER_PROTOCOL);
     write_u16(&ours, stream->seal->ring.keys[0].id);
     write_u8(&ours, stream->is_guest  ? STREAM_GUEST
                     : stream->is_bulk ? STREAM_BULK
@@ -226,12 +226,13 @@ static enum status preamble_take(struct seal_stream *stream, struct slice theirs
 {
     struct reader in = reader_over(theirs);
     const struct seal_keyring *ring = &stream->seal->ring;
-    bool is_ours = read_u32(&in) == MAGIC && read_u8(&in) == STREAM_VERSION;
     uint8_t purpose;
     int key;
 
-    if (!is_ours)
+    if (read_u32(&in) != MAGIC)
         return STATUS_FOREIGN;
+    if (read_u8(&in) != PEER_PROTOCOL)
+        return STATUS_UNSUPPORTED;
     stream->key_id_seen = read_u16(&in);
     purpose = read_u8(&in);
     if (purpose > (stream->is_initiator ? STREAM_MEMBER : STREAM_BULK))

@@ -62,18 +62,9 @@ static uint64_t spaces_scale(uint64_t count, struct spaces_share share)
 
 /* The first byte of a peer's answer. */
 #define SPACES_ESTIMATE 1u
-#define SPACES_TTLS 2u      /* always set: each row has `expiring` and `ttl_total_s` */
-#define SPACES_PARTIAL 4u   /* the peer holds keys of namespaces that it does not count */
-#define SPACES_TOTAL 8u     /* it is the total of a subtree of cells */
-#define SPACES_VOLATILE 16u /* each row then ends with `volatile_keys` */
-#define SPACES_ROW 41u      /* bytes of the longest row, without its name */
-
-/* Older peers cannot read the last number, but no cluster that has had `together` admits them. */
-static uint8_t spaces_format(const struct node *node)
-{
-    return SPACES_TTLS |
-           (node->spaces && place_spaces_had_together(node->spaces) ? SPACES_VOLATILE : 0);
-}
+#define SPACES_PARTIAL 2u /* the peer holds keys of namespaces that it does not count */
+#define SPACES_TOTAL 4u   /* it is the total of a subtree of cells */
+#define SPACES_ROW 41u    /* bytes of the longest row, without its name */
 
 /* Future and former replicas hold extra copies. Their share is estimated and left out. */
 struct slice node_spaces_tell(struct node *node)
@@ -88,7 +79,7 @@ struct slice node_spaces_tell(struct node *node)
     spaces_shares(node, shares);
     for (unsigned i = 0; i < PREFIX_CLASSES; i++)
         is_estimate |= shares[i].owned != shares[i].held;
-    write_u8(&out, (is_estimate ? SPACES_ESTIMATE : 0) | spaces_format(node) |
+    write_u8(&out, (is_estimate ? SPACES_ESTIMATE : 0) |
                        (node_sizes_rest(node)->keys > 0 ? SPACES_PARTIAL : 0));
     node_sizes_write(node, &all);
     in = reader_over(writer_done(&all));
@@ -101,8 +92,7 @@ struct slice node_spaces_tell(struct node *node)
         write_u64(&out, spaces_scale(row.bytes, share));
         write_u64(&out, spaces_scale(row.expiring, share));
         write_u64(&out, spaces_scale(row.ttl_total_s, share));
-        if (spaces_format(node) & SPACES_VOLATILE)
-            write_u64(&out, spaces_scale(row.volatile_keys, share));
+        write_u64(&out, spaces_scale(row.volatile_keys, share));
     }
     return writer_done(&out);
 }
@@ -133,7 +123,7 @@ static uint32_t spaces_read(struct node *node, const struct node_task *task, boo
         while (reader_left(&in) > 0 && node_sizes_read(&in, &row.name, &row.keys, &row.bytes)) {
             row.expiring = read_u64(&in);
             row.ttl_total_s = read_u64(&in);
-            row.volatile_keys = flags & SPACES_VOLATILE ? read_u64(&in) : 0;
+            row.volatile_keys = read_u64(&in);
             if (slice_equal(row.name, slice_text(AUDIT_NAMESPACE)) ||
                 slice_equal(row.name, slice_text(SESSIONS_NAMESPACE)) ||
                 slice_equal(row.name, slice_text(RESP_NAMESPACE)) ||
@@ -295,7 +285,7 @@ struct slice node_spaces_total(struct node *node, const struct node_task *task)
     struct result total = {.kind = OP_SPACE_LIST};
     const struct result_space *rows = spaces_collect(node, task, &total);
 
-    write_u8(&out, SPACES_TOTAL | spaces_format(node) |
+    write_u8(&out, SPACES_TOTAL |
                        (total.spaces.is_counting ? SPACES_ESTIMATE : 0) |
                        (total.spaces.is_partial ? SPACES_PARTIAL : 0));
     for (uint32_t i = 0; i < total.spaces.count; i++) {
@@ -308,8 +298,7 @@ struct slice node_spaces_total(struct node *node, const struct node_task *task)
         write_u64(&out, rows[i].bytes);
         write_u64(&out, rows[i].expiring);
         write_u64(&out, rows[i].ttl_total_s);
-        if (spaces_format(node) & SPACES_VOLATILE)
-            write_u64(&out, rows[i].volatile_keys);
+        write_u64(&out, rows[i].volatile_keys);
     }
     return writer_done(&out);
 }

@@ -316,8 +316,7 @@ static void gc_expire_parts(struct node *node, struct gc_round *round, const str
     struct node_task *task = NULL;
 
     if (object->value_count != 1 || object->values[0].kind != node->value_type->kind ||
-        !(row->full_size ? place_spaces_had_together(node->spaces)
-                         : next != 0 && next <= node->wall_ms) ||
+        (!row->full_size && (next == 0 || next > node->wall_ms)) ||
         !node_row_split(row->key, &op.ns, &op.key) || !node_space_is_strong(node, op.ns, op.key))
         return;
     edit_put(&steps, &(struct edit_step){.kind = EDIT_EXPIRE});

@@ -14,6 +14,7 @@ static void datagram_refused(struct node *node, enum status status, const struct
         {STATUS_UNKNOWN_PEER, METRIC_DROP_UNKNOWN_PEER},
         {STATUS_REPLAY, METRIC_DROP_REPLAY},
         {STATUS_FOREIGN, METRIC_DROP_FOREIGN},
+        {STATUS_UNSUPPORTED, METRIC_DROP_FOREIGN},
         {STATUS_BAD_SEAL, METRIC_DROP_BAD_SEAL},
     };
     enum metric metric = METRIC_DROP_MALFORMED;
@@ -21,6 +22,9 @@ static void datagram_refused(struct node *node, enum status status, const struct
     for (unsigned i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
         if (reasons[i].status == status)
             metric = reasons[i].metric;
+    /* One byte proves little, so the packet must also name a key of this cluster. */
+    if (status == STATUS_UNSUPPORTED && seal_keyring_find(&node->keyring, key_id) >= 0)
+        node_release_refuse(node, &event->datagram.from);
     if (status == STATUS_UNKNOWN_KEY)
         node_keys_foreign(node, key_id, &event->datagram.from);
     else

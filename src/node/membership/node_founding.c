@@ -2,13 +2,6 @@
 #include "node_membership_impl.h"
 #include "rebalance/node_move.h"
 
-static bool founding_can_locate(void *context, uint64_t peer)
-{
-    const struct swim_view *view = swim_find(((struct node *)context)->swim, peer);
-
-    return view && node_is_current(view->record);
-}
-
 /* The rooms that need the founding record: placement and comparison. False: no memory. */
 static bool node_founding_create(struct node *node)
 {
@@ -19,7 +12,6 @@ static bool node_founding_create(struct node *node)
                                .emit = node_sync_emit,
                                .is_shared = node_sync_shares,
                                .is_offered = node_handoff_offers,
-                               .can_locate = founding_can_locate,
                                .context = node};
 
     memcpy(sync.seed, node->founding.hash_seed, HASH_SEED_SIZE);

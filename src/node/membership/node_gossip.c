@@ -42,9 +42,6 @@ void node_peer_message(struct node *node, const struct swim_from *sender,
     uint64_t subject;
 
     node_peer_heard(node, sender->id8);
-    if ((message->kind == MESSAGE_PLACE || message->kind == MESSAGE_NAMESPACE) &&
-        node_peer_is_too_old(node, sender->id8))
-        return;
     switch (message->kind) {
     case MESSAGE_PING:
         node_rows_heard(node, sender->id8, message->ping.rows);

@@ -73,7 +73,7 @@ static void join_found(struct node *node)
     if (node->config.defaults.set)
         (void)(node_space_write(node, slice_text("_default"), &node->config.defaults, false) ==
                STATUS_OK); /* the first record: there is room */
-    /* With this record, the cluster refuses older peers, and PLACEMENT_PREFERRED takes effect. */
+    /* This record reserves the class of `together` namespaces, and makes that the default. */
     if (node->config.defaults.placement == PLACEMENT_PREFERRED && place_has_classes(node->place))
         (void)(node_space_write(node, slice_text(LOG_NAMESPACE), &together, false) == STATUS_OK);
     if (node->config.strong_ns)
@@ -250,20 +250,6 @@ static void join_remember(struct node *node, const struct swim_view *view, struc
     joined->incarnation_seen = is_read && asker.epoch == known->epoch ? 0 : view->incarnation;
 }
 
-/* Returns whether the peer that wants to join is too old for this cluster, and reports it if so. */
-static bool join_is_too_old(struct node *node, uint64_t id8, struct slice record)
-{
-    struct self_record asker;
-    struct slice signed_part, signature;
-
-    if (wire_self_decode(record, node->keyring.cluster_id, &asker, &signed_part, &signature) !=
-            STATUS_OK ||
-        !node_is_too_old(node, asker.features))
-        return false;
-    node_peer_refuse(node, id8, asker.name);
-    return true;
-}
-
 static void join_asked(struct node *node, struct node_link *link, const struct message_join *join)
 {
     uint64_t id8 = 0;
@@ -276,10 +262,6 @@ static void join_asked(struct node *node, struct node_link *link, const struct m
 
     if (!node->is_booted || would_compete) { /* the asker might found on the reply "I am new" */
         node_link_close(node, link, STATUS_BUSY);
-        return;
-    }
-    if (join_is_too_old(node, link->peer, join->record)) {
-        node_link_close(node, link, STATUS_UNSUPPORTED);
         return;
     }
     is_one = !node->is_founded || join->founding.size == 0 ||

@@ -165,8 +165,8 @@ void node_backups_begin(struct node *node, struct node_task *task)
     task->handlers = &handlers;
     if (!task->op.backups.is_write)
         backups_reply(node, task, STATUS_OK);
-    else if (!node_is_upgraded(node) || node->is_read_only)
-        backups_reply(node, task, node->is_read_only ? STATUS_READ_ONLY : STATUS_FOREIGN);
+    else if (node->is_read_only)
+        backups_reply(node, task, STATUS_READ_ONLY);
     else if (node_clock_admits(node, task))
         backups_write(node, task);
 }

@@ -78,14 +78,20 @@ static enum status factor_check_together(const struct node *node)
     for (uint32_t i = 0; i < place_count(node->place); i++)
         if (place_is_step(node->place, id_prefix(&place_at(node->place, i)->id)))
             return STATUS_NOT_OWNER;
-    return node_is_upgraded(node) ? STATUS_OK : STATUS_FOREIGN;
+    return STATUS_OK;
+}
+
+/* `together` is not the default where the settings ask for cells or for eventual Redis databases,
+ * unless the cluster uses that placement anyway. */
+static bool factor_prefers_together(const struct node *node)
+{
+    return node->config.defaults.placement == PLACEMENT_PREFERRED ||
+           place_spaces_is_together(node->spaces, slice_text(LOG_NAMESPACE));
 }
 
 /* Completes `own` with the placement that the namespace will have, and with what that implies. A
- * placement that is only a default yields wherever a `spread` namespace would allow more, and in a
- * cluster that older peers could still join.
+ * placement that is only a default yields wherever a `spread` namespace would allow more.
  *   NOT_OWNER   the cluster has cells, or no classes
- *   FOREIGN     a peer is too old
  *   ONE_ORDER   the namespace would be `together`, but not strong */
 static enum status factor_placement(const struct node *node, struct slice ns, bool is_empty,
                                     struct space_settings *own)
@@ -106,7 +112,7 @@ static enum status factor_placement(const struct node *node, struct slice ns, bo
                  place_replicas_planned(node->place, place_class_together(node->place)) != usual;
     if (own->placement == PLACEMENT_PREFERRED &&
         (status != STATUS_OK || is_eventual || is_foreign ||
-         !place_spaces_had_together(node->spaces) ||
+         !factor_prefers_together(node) ||
          (is_empty && own->set & SPACE_REPLICAS &&
           !factor_is_settled_at(node, place_class_together(node->place), own->replicas)))) {
         own->placement = PLACEMENT_SPREAD;

@@ -25,8 +25,6 @@ static enum status space_check_object_lock(const struct node *node, const struct
 {
     const struct op_space *space = &op->space;
 
-    if (space->locks_objects && !node_is_upgraded(node))
-        return STATUS_FOREIGN; /* an older peer would not enforce it */
     if (space->locks_objects && !node_history_is_set(node, op->ns))
         return STATUS_NO_HISTORY;
     return node_history_is_locked(node, op->ns) &&
@@ -39,7 +37,7 @@ static enum status space_check_object_lock(const struct node *node, const struct
 /* Tells why settings cannot be, however empty the namespace is. PRECONDITION: it has some, and they
  * were for one that has none. UNSUPPORTED: everything is to be strong. BAD: eviction would free
  * no space, because the namespace keeps history. TYPE: see space_resets_placement. UNREACHABLE: see
- * node_clock_check. INCOMPLETE: an older peer could join, and would misread the eviction policy. */
+ * node_clock_check. */
 enum status node_space_check(struct node *node, const struct op *op)
 {
     bool is_default = slice_equal(op->ns, slice_text(SPACE_DEFAULT));
@@ -59,10 +57,6 @@ enum status node_space_check(struct node *node, const struct op *op)
         return STATUS_UNSUPPORTED;
     if (op->space.settings.eviction != EVICTION_NONE && space_will_keep_history(node, op))
         return STATUS_BAD;
-    if (op->space.settings.eviction > EVICTION_TTL_ONLY &&
-        !place_spaces_had_together(node->spaces) &&
-        op->space.settings.placement != PLACEMENT_TOGETHER)
-        return STATUS_INCOMPLETE;
     return space_check_object_lock(node, op);
 }
 
@@ -211,18 +205,15 @@ static bool space_can_move(struct node *node, const struct op *op)
     return node_any_down(node) == 0 && (op->lock || op->space.is_dry_run);
 }
 
-/* Returns whether new settings would exceed the number of quotas, or what an older peer holds. */
+/* Returns whether new settings would exceed the number of quotas. */
 static bool space_is_too_many(const struct node *node, const struct op *op)
 {
     const struct space_record *known = place_spaces_find(node->spaces, op->ns);
-    uint32_t spaces = 0, quotas = 0;
+    uint32_t quotas = 0;
 
-    place_spaces_each (record, node->spaces) {
-        spaces += record != known && !record->is_deleted;
+    place_spaces_each (record, node->spaces)
         quotas += record != known && record->settings.quota > 0;
-    }
-    return (op->space.settings.quota > 0 && quotas >= QUOTAS_MAX) ||
-           (spaces >= NAMESPACES_OLD_MAX && !node_space_is_there(known) && !node_is_upgraded(node));
+    return op->space.settings.quota > 0 && quotas >= QUOTAS_MAX;
 }
 
 /* Stores the settings, and starts a change of the replication factor if one is needed. CONFLICT:

@@ -209,9 +209,6 @@ enum status node_strong_restore(struct node *node, struct node_task *task,
 
     if (value.expires > CRDT_EXPIRES_MAX || !crdt_value_is_sound(&value, false))
         return STATUS_BAD;
-    if (value.kind == node->value_type->kind && node->value_type->next_expiry(value.body) != 0 &&
-        !place_spaces_had_together(node->spaces))
-        return STATUS_BAD; /* this cluster may have peers that cannot read the value */
     task->coord.is_created = false;
     archived_adopt_lock(node, op, object, &value);
     if (value.meta.size > op->kv.meta.size && value.meta.size > META_GIVEN_MAX)

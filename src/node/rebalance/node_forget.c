@@ -57,7 +57,7 @@ static enum forget_wait forget_check(struct node *node, uint64_t subject)
     bool is_same = forget->acked == subject && forget->acked_layout == place_layout(node->place);
 
     if (after == 0 || !record || record->state == PLACE_OUT || record->state == PLACE_GONE ||
-        node_rank(node, subject) < RANK_DEAD)
+        node_rank(node, subject) < RANK_DEAD || node_release_differs(node, subject))
         return FORGET_NOBODY;
     if (node_forget_dead_us(node, subject) < after)
         return forget->has_majority ? FORGET_NOBODY : FORGET_MAJORITY;

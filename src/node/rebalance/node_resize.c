@@ -71,7 +71,7 @@ void node_resize_inherit(struct node *node)
 
     if (place_replicas_planned(node->place, resize.class) != resize.replicas &&
         place_replicas_planned(node->place, 0) == resize.replicas &&
-        place_spaces_had_together(node->spaces) && node_together_inherits(node) &&
+        place_spaces_is_together(node->spaces, slice_text(LOG_NAMESPACE)) && node_together_inherits(node) &&
         node_resize_check(node, resize) == STATUS_OK) {
         node_trace(node, TRACE_RESIZE_QUEUED, place_replicas(node->place, resize.class),
                    resize.replicas, 0);

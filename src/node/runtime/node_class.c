@@ -36,7 +36,7 @@ bool node_space_is_moving(const struct node *node, struct slice ns)
 {
     const struct space_record *record;
 
-    if (node->classes == 0 || !place_spaces_had_together(node->spaces))
+    if (node->classes == 0 || !place_spaces_is_together(node->spaces, slice_text(LOG_NAMESPACE)))
         return false;
     for (uint32_t i = 0; ns.size == 0 && i < place_spaces_count(node->spaces); i++)
         if (place_spaces_at(node->spaces, i)->settings.is_moving)

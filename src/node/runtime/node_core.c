@@ -109,20 +109,3 @@ const struct tokens *node_tokens(const struct node *node)
 {
     return node->tokens;
 }
-
-bool node_is_current(const struct self_record *record)
-{
-    return (record->features & RELEASE_CURRENT) == RELEASE_CURRENT;
-}
-
-bool node_is_upgraded(const struct node *node)
-{
-    place_each (record, node->place) {
-        const struct swim_view *view = swim_find(node->swim, id_prefix(&record->id));
-
-        if (record->state != PLACE_OUT && record->state != PLACE_GONE &&
-            !(view && node_is_current(view->record)))
-            return false;
-    }
-    return true;
-}

@@ -35,6 +35,14 @@ struct node_io {
     void *value_cache; /* owned: value_call.cache */
 };
 
+/* The last peer that was refused because it runs another release. */
+struct node_release {
+    struct address from;
+    struct label name;   /* of the member, or else its address */
+    instant warn_until;  /* the status warns until then */
+    instant quiet_until; /* no further log line before then */
+};
+
 struct node_net {
     struct map link_by_id, peer_by_id;
     struct node_peer *near[NODE_NEAR]; /* the last one looked up, by the end of its id8 */
@@ -44,8 +52,7 @@ struct node_net {
     bool is_trailing;    /* some peer has a `trail_at`: node_trail.c */
     uint64_t blocked[NODE_BLOCKED_MAX];
     uint32_t blocked_count;
-    struct label too_old;  /* the last peer that was refused because of its version */
-    instant too_old_until; /* until then, the status warns of it */
+    struct node_release release;
 };
 
 #define PERSIST_SPACES 16u

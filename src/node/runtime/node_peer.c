@@ -3,8 +3,6 @@
 #include "node_core_impl.h"
 #include "field.h"
 
-#define TOO_OLD_US INSTANT_S(45) /* longer than the time between two attempts to join */
-
 static struct node_peer *peer_find(struct node *node, uint64_t id8)
 {
     struct node_peer **near = &node->state.net->near[id8 % NODE_NEAR], *peer = *near;
@@ -77,7 +75,7 @@ bool node_peer_is_reachable(struct node *node, uint64_t id8)
     const struct swim_view *view = swim_find(node->swim, id8);
 
     return view && (view->rank == RANK_ALIVE || view->rank == RANK_SUSPECT) &&
-           !node_is_blocked(node, id8) && !node_is_too_old(node, view->record->features);
+           !node_is_blocked(node, id8);
 }
 
 bool node_peer_is_up(struct node *node, uint64_t id8)
@@ -95,31 +93,6 @@ uint64_t node_any_down(struct node *node)
             return id8;
     }
     return 0;
-}
-
-bool node_is_too_old(const struct node *node, uint32_t features)
-{
-    bool needs_current =
-        (node->spaces && place_spaces_had_together(node->spaces)) || node->history.locked_count > 0;
-
-    return (~features & (RELEASE_PREVIOUS | (needs_current ? RELEASE_CURRENT : 0))) != 0;
-}
-
-bool node_peer_is_too_old(const struct node *node, uint64_t id8)
-{
-    const struct swim_view *view = swim_find(node->swim, id8);
-
-    return view && node_is_too_old(node, view->record->features);
-}
-
-void node_peer_refuse(struct node *node, uint64_t id8, struct label name)
-{
-    if (node->now >= node->state.net->too_old_until)
-        node_trace(node, TRACE_TOO_OLD, id8, 0, 0);
-    else if (!label_equal(&name, &node->state.net->too_old))
-        return; /* two such peers would take turns, and fill the log */
-    node->state.net->too_old = name;
-    node->state.net->too_old_until = node->now + TOO_OLD_US;
 }
 
 bool node_has_majority(struct node *node, bool (*counts)(struct node *node, uint64_t id8))
@@ -294,14 +267,8 @@ uint32_t node_blocked_count(const struct node *node)
     return node->state.net->blocked_count;
 }
 
-/* The warning about a peer that is too old ends when that peer returns with a newer version. */
 void node_peers_show(struct node *node, struct result_cluster *status)
 {
-    const struct node_net *net = node->state.net;
-    uint64_t id8 = node_peer_named(node, slice_of(net->too_old.text, net->too_old.size));
-
-    status->blocked = net->blocked_count;
-    if (node->now < net->too_old_until &&
-        (node_rank(node, id8) != RANK_ALIVE || node_peer_is_too_old(node, id8)))
-        status->too_old = net->too_old;
+    status->blocked = node->state.net->blocked_count;
+    status->other_release = node_release_refused(node);
 }

@@ -37,22 +37,19 @@ void node_persist_owed(struct node *node, struct store_row *row)
     node_persist_row(node, row, slice_text(NODE_SYS_OWED), slice_of(&bits, 1));
 }
 
-/* Every batch with placement records also stores that garbage collection waits for a handoff, and
- * marks the store if older versions would misread the records. Returns the number of rows. */
-static uint32_t persist_with_places(struct node *node, struct store_row *rows)
+/* Every batch with placement records also stores that garbage collection waits for a handoff.
+ * Returns the number of rows. */
+static uint32_t persist_with_places(struct node *node, struct store_row *row)
 {
-    uint32_t count = 0;
-
-    if (node->awaits_handoff)
-        node_persist_owed(node, &rows[count++]);
-    if (node->place && place_factors(node->place) != 0)
-        persist_number(node, &rows[count++], STORE_RESIZED_KEY, 1);
-    return count;
+    if (!node->awaits_handoff)
+        return 0;
+    node_persist_owed(node, row);
+    return 1;
 }
 
 void node_persist_place(struct node *node, const struct place_record *record)
 {
-    struct store_row *row = effects_alloc(node->fx, 3 * sizeof(*row));
+    struct store_row *row = effects_alloc(node->fx, 2 * sizeof(*row));
     struct writer out = writer_local(PLACE_RECORD_SIZE_MAX);
 
     if (node->phase == NODE_READING || wire_place_encode(record, &out) != STATUS_OK)
@@ -95,8 +92,6 @@ static uint32_t persist_spaces(struct node *node, struct store_row *rows)
     place_spaces_each (record, node->spaces)
         if (persist_has_changed(node, slice_of(record->name, record->name_size)))
             node_replicated_row(node, SUBSYSTEM_SPACES, record, &rows[count++]);
-    if (place_spaces_had_together(node->spaces))
-        persist_number(node, &rows[count++], STORE_TOGETHER_KEY, 1);
     return count;
 }
 

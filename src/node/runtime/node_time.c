@@ -90,11 +90,10 @@ enum status node_history_date(const struct node *node, struct slice ns, struct c
 /* --- raises the floor for a read of the past, and stores it (node_history.h). */
 
 /* A floor that wrong clocks have left far ahead would date all later versions, and prevent
- * snapshots. While a history is on, older peers keep such a floor and reject versions below it. */
+ * snapshots. */
 static bool floor_is_void(const struct node *node, uint64_t floor)
 {
-    return node->clocks.is_known && node_history_is_far(node, floor) &&
-           (node->history.on_count == 0 || node_is_upgraded(node));
+    return node->clocks.is_known && node_history_is_far(node, floor);
 }
 
 static void floor_stored(struct node *node, const struct node_write *write, enum status status)

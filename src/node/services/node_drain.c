@@ -201,8 +201,7 @@ static bool drain_ask(struct node *node, struct service_drain *drain)
             drain_count(node, node->self, &message.drain);
     }
     node_each_peer (node, TO_LIVE, id8) {
-        if ((drain->is_remote && !node_is_current(swim_find(node->swim, id8)->record)) ||
-            id8_prefix(id8, node->self) < drain->bits || drain_is_quiet(drain, id8))
+        if (id8_prefix(id8, node->self) < drain->bits || drain_is_quiet(drain, id8))
             continue;
         is_open = true;
         if (is_due)

@@ -25,7 +25,7 @@
 struct place_spaces {
     uint8_t seed[HASH_SEED_SIZE];
     uint32_t count;
-    bool had_together;                       /* it has the record of LOG_NAMESPACE */
+    bool has_log;                       /* it has the record of LOG_NAMESPACE */
     uint64_t digest;                         /* sum of hashes of the records */
     struct space_record records[SPACES_MAX]; /* by name */
 };
@@ -223,15 +223,15 @@ enum status place_spaces_merge(struct place_spaces *spaces, const struct space_r
         .replicas_stamp = 1};
     enum status status = space_merge(spaces, record);
 
-    if (status == STATUS_OK && space_is_together(&record->settings) && !spaces->had_together)
-        spaces->had_together = space_merge(spaces, &log) != STATUS_FULL;
+    if (status == STATUS_OK && space_is_together(&record->settings) && !spaces->has_log)
+        spaces->has_log = space_merge(spaces, &log) != STATUS_FULL;
     return status;
 }
 
 bool place_spaces_has_room(const struct place_spaces *spaces, struct slice name)
 {
     const struct space_record *known = place_spaces_find(spaces, name);
-    uint32_t first, set = spaces->count - space_gone(spaces, &first) - spaces->had_together;
+    uint32_t first, set = spaces->count - space_gone(spaces, &first) - spaces->has_log;
 
     return set < NAMESPACES_MAX || (known && !known->is_deleted);
 }
@@ -283,19 +283,14 @@ bool place_spaces_is_strong(const struct place_spaces *spaces, struct slice name
 bool place_spaces_is_together(const struct place_spaces *spaces, struct slice name)
 {
     const struct space_record *record =
-        spaces->had_together ? place_spaces_find(spaces, name) : NULL;
+        spaces->has_log ? place_spaces_find(spaces, name) : NULL;
 
     return record && space_is_together(&record->settings);
 }
 
-bool place_spaces_had_together(const struct place_spaces *spaces)
-{
-    return spaces->had_together;
-}
-
 bool place_spaces_has_together(const struct place_spaces *spaces)
 {
-    for (uint32_t i = 0; spaces->had_together && i < spaces->count; i++)
+    for (uint32_t i = 0; spaces->has_log && i < spaces->count; i++)
         if (space_is_together(&spaces->records[i].settings) && spaces->records[i].name[0] != '_')
             return true;
     return false;

@@ -180,8 +180,7 @@ static bool round_assign(struct sync *sync, struct sync_round *round, struct syn
     if (pull->state != PULL_FREE || round->next >= sync->used)
         return false;
     sync_pull_start(pull, (uint16_t)round->next++);
-    if (sync->sums[pull->partition].count >= SYNC_LOCATE_ROWS && sync->config.can_locate &&
-        sync->config.can_locate(sync->config.context, round->peer))
+    if (sync->sums[pull->partition].count >= SYNC_LOCATE_ROWS)
         pull->state = PULL_LOCATE;
     return true;
 }

@@ -282,7 +282,6 @@ void net_meet(struct net *net, unsigned index, unsigned number, uint8_t flags)
                                  .boot_counter = 1,
                                  .actor = 1,
                                  .flags = flags,
-                                 .features = RELEASE_PREVIOUS | RELEASE_CURRENT,
                                  .protocol_min = 1,
                                  .protocol_max = 1,
                                  .address_count = 1,

@@ -152,6 +152,8 @@ TEST_ANEW(refused_by_name)
     struct seal_opened opened;
     struct packet good = one_send(&f->a, &f->b, "x"), packet = good;
     packet.bytes[0]++;
+    assert_int_equal(one_open(&f->b, &packet, &opened), STATUS_UNSUPPORTED);
+    packet.bytes[0] = 1;
     assert_int_equal(one_open(&f->b, &packet, &opened), STATUS_FOREIGN);
     packet = good;
     packet.bytes[1] |= 2;

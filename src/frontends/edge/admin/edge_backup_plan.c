@@ -101,13 +101,9 @@ static json_t *backups_json(const struct edge_answer *answer, const struct resul
 
 void edge_backups_reply(struct edge_answer *answer, const struct result *result)
 {
-    static const struct edge_refusal refusals[] = {
-        {STATUS_FOREIGN, PROBLEM_CONFLICT, "a peer with an older version cannot store this",
-         "upgrade every peer first, or run `gossamer forget` for peers that are gone for good"},
-        {0}};
     json_t *body;
 
-    if (edge_answer_listed(answer, result, refusals))
+    if (edge_answer_failed(answer, result))
         return;
     body = json_object();
     for (unsigned i = 0; i < BACKUP_RECORDS; i++)

@@ -369,8 +369,6 @@ static const struct edge_refusal space_refusals[] = {
      "`placement=together` needs a cluster that has not split into cells, and "
      "that has 8 to 32,768 partitions",
      NULL},
-    {STATUS_INCOMPLETE, PROBLEM_CONFLICT,
-     "this `eviction` needs a cluster that has a namespace with `placement=together`", NULL},
     {STATUS_ONE_ORDER, PROBLEM_CONFLICT, "`placement=together` needs `conflict=strong`",
      "specify `placement=spread` with the other `conflict`"},
     {STATUS_MISSING, PROBLEM_NOT_FOUND, "the namespace has no settings of its own",
@@ -390,8 +388,6 @@ static const struct edge_refusal space_refusals[] = {
      "have no quorum with that number of replicas",
      "start those peers or free their disks, or run `gossamer forget` for peers "
      "that are gone for good"},
-    {STATUS_FOREIGN, PROBLEM_CONFLICT, "a peer with an older version does not support this setting",
-     "upgrade every peer first, or run `gossamer forget` for peers that are gone for good"},
     {STATUS_FULL, PROBLEM_CONFLICT, EDGE_TOO_MANY_SPACES, NULL},
     {0}};
 

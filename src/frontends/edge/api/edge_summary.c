@@ -52,8 +52,6 @@ static const char *edge_summary_health(const struct result_cluster *cluster,
         return "some keys may have been lost";
     if (cluster->is_split)
         return "a second cluster uses the same key and holds different data";
-    if (cluster->too_old.size > 0)
-        return "a peer is refused because its version is too old";
     if (cluster->is_read_only)
         return "this peer takes no writes";
     if (cluster->lacks_time)
@@ -67,7 +65,9 @@ static const char *edge_summary_health(const struct result_cluster *cluster,
     if (others.has_dead)
         return "some peers of another cell are dead, so its keys may be unavailable";
     if (cluster->suspect || cluster->dead)
-        return "every key is served; some peers are missing";
+        return cluster->other_release.size > 0
+                   ? "every key is served; some peers run another release"
+                   : "every key is served; some peers are missing";
     if (cluster->full_count)
         return "every key is served; some disks are full and accept no new values";
     if (cluster->outage.recovering)
@@ -154,15 +154,14 @@ static void edge_warn_move(json_t *warnings, const struct result_cluster *c)
                          : "wait; `gossamer jobs --watch` returns when the move has finished");
 }
 
-static void edge_warn_too_old(json_t *warnings, const struct result_cluster *c)
+static void edge_warn_release(json_t *warnings, const struct result_cluster *c)
 {
-    char text[NAME_SIZE_MAX + 128];
+    char text[NAME_SIZE_MAX + 64];
 
-    (void)snprintf(text, sizeof(text),
-                   "%.*s is refused: it runs 0.1.0, or 0.2.0 in a cluster with placement=together",
-                   (int)c->too_old.size, c->too_old.text);
-    edge_warn(warnings, c->too_old.size > 0, "peer-too-old", text,
-              "stop every peer that runs such a version, and start it with this one");
+    (void)snprintf(text, sizeof(text), "%.*s is refused because it runs another release",
+                   (int)c->other_release.size, c->other_release.text);
+    edge_warn(warnings, c->other_release.size > 0, "peer-too-old", text,
+              "install the same package on all machines");
 }
 
 static void edge_warn_lost(json_t *warnings, const struct result_cluster *c)
@@ -333,7 +332,7 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
               "a second cluster uses the same key; its clients see different data",
               "choose one cluster, then move the other one's data and peers into it");
     edge_warn_lost(warnings, c);
-    edge_warn_too_old(warnings, c);
+    edge_warn_release(warnings, c);
     edge_warn_clock(warnings, c);
     edge_warn_future(warnings, c);
     edge_warn_consul(warnings, edge);

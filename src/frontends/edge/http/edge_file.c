@@ -88,8 +88,6 @@ void edge_file_fault(struct edge_fault *fault, const struct file_flow *flow)
     if (flow->outcome == FILE_FAILED && flow->error.status == STATUS_FULL) {
         edge_fault_set(fault, PROBLEM_CONFLICT,
                        "a bucket is a namespace, and " EDGE_TOO_MANY_SPACES, NULL);
-    } else if (flow->outcome == FILE_FAILED && flow->error.status == STATUS_FOREIGN) {
-        edge_fault_set(fault, PROBLEM_CONFLICT, "every peer must be upgraded first", NULL);
     } else if (flow->outcome == FILE_FAILED) {
         edge_fault_of_result(fault, &flow->error);
         if (fault->problem != PROBLEM_QUOTA_EXCEEDED)

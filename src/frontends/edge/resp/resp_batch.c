@@ -66,7 +66,7 @@ static bool batch_takes(struct resp_call *call, struct slice *key)
 
     if (at == 0 || at >= call->count || !redis_arity_fits(call->command->arity, call->count) ||
         (command->render != resp_value && !resp_is_edit(call)) ||
-        (command->scope != SCOPE_READ && (!batch_is_short(call) || resp_awaits_upgrade(call))))
+        (command->scope != SCOPE_READ && !batch_is_short(call)))
         return false;
     *key = call->args[at];
     return batch_may_use(call, *key);

@@ -185,9 +185,6 @@ static enum resp_verdict config_quota_stored(struct resp_call *call, const struc
     if (result->status == STATUS_BAD)
         return resp_fault(call, PROBLEM_CONFLICT,
                           "a database that keeps history cannot evict keys: set history=off first");
-    if (result->status == STATUS_INCOMPLETE)
-        return resp_fault(call, PROBLEM_CONFLICT,
-                          "this policy needs a database with placement=together");
     if (result->status == STATUS_FULL)
         return resp_fault(call, PROBLEM_CONFLICT, EDGE_TOO_MANY_SPACES);
     edge_fault_of_result(call->fault, result);

@@ -17,22 +17,6 @@ bool resp_is_edit(const struct resp_call *call)
            redis_key_at(slice_text(command->name)) > 0;
 }
 
-bool resp_awaits_upgrade(struct resp_call *call)
-{
-    static const char *const names[] = {"delifeq", "hgetdel", "hgetex", "hsetex"};
-    bool is_new = resp_is_fcall(call->command); /* older peers do not store functions */
-
-    if (call->command->scope != SCOPE_WRITE && !is_new)
-        return false;
-    for (uint32_t i = 3; call->command->build == resp_set && i + 1 < call->count; i++)
-        is_new |= resp_is_word(call->args[i], "ifeq");
-    for (size_t i = 0; call->command->build == resp_edit && i < sizeof names / sizeof *names; i++)
-        is_new |= strcmp(call->command->name, names[i]) == 0;
-    return is_new && !resp_is_upgraded(call) &&
-           !edge_refuse(call->fault, PROBLEM_NOT_IMPLEMENTED, "this form of '", call->command->name,
-                        "' is not available until all peers are upgraded");
-}
-
 const char *resp_edit_name(const struct resp_command *command)
 {
     return strcmp(command->name, "mget") == 0   ? "get"

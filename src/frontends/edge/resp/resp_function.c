@@ -392,9 +392,9 @@ RESP_BUILD(resp_function_build)
                           "'. Try FUNCTION HELP.");
     if (!resp_may_listen(call, word->change ? SCOPE_WRITE : SCOPE_READ))
         return RESP_FAULT;
-    if (!resp_is_ordered(call) || !resp_is_upgraded(call))
+    if (!resp_is_ordered(call))
         return resp_fault(call, PROBLEM_NOT_IMPLEMENTED,
-                          "functions need a namespace with conflict=strong, and upgraded peers");
+                          "functions need a namespace with conflict=strong");
     if ((word->change == function_load || word->change == function_restore) &&
         resp_is_full(call->resp))
         return resp_fault(call, PROBLEM_BAD_REQUEST, "-" RESP_OOM);

@@ -177,7 +177,7 @@ bool resp_script_may_call(struct resp_call *here, struct resp_run *run, bool is_
     const struct resp_command *command = here->command;
     const char *error = NULL;
 
-    if (!resp_may_in_script(here) || (command && resp_awaits_upgrade(here)))
+    if (!resp_may_in_script(here))
         return false;
     if (run->is_elsewhere && (!command || script_uses_database(command)))
         error = "a script cannot use the keys of another database";

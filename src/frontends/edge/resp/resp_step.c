@@ -420,7 +420,6 @@ static bool resp_is_sound(struct resp_call *call)
                            "wrong number of arguments for '", command->name, "' command");
     }
     return resp_may(call) && resp_hears(call) && resp_fits(call) && !resp_is_early(call) &&
-           !resp_awaits_upgrade(call) &&
            !(resp_peer(call->conn->edge)->was_isolated &&
              resp_is_redirected(call, resp_first_key(call)));
 }

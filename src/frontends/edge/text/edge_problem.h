@@ -46,9 +46,7 @@ enum edge_problem edge_problem_find(struct slice slug);
 /* edge_problem_of tells which problem a status of the core is. */
 enum edge_problem edge_problem_of(enum status status);
 
-#define EDGE_TOO_MANY_SPACES                                                                       \
-    "at most 5000 namespaces can have their own settings (256 until all peers are upgraded), and " \
-    "256 a quota"
+#define EDGE_TOO_MANY_SPACES "at most 5000 namespaces can have their own settings, and 256 a quota"
 
 /* edge_fault_set names the problem and joins the texts up to NULL into its detail. */
 void edge_fault_set(struct edge_fault *fault, enum edge_problem problem, ...);

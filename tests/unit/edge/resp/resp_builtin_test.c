@@ -139,23 +139,3 @@ TEST(test_msetex_sets_all_keys_or_none)
         owner_close(owner);
     }
 }
-
-static bool is_never_upgraded(void *context)
-{
-    (void)context;
-    return false;
-}
-
-TEST(test_new_writes_wait_for_the_upgrade)
-{
-    struct owner *owner = owner_open();
-
-    owner->client.edge->config.upgraded = is_never_upgraded;
-    owner_says(owner, "SET a ifeq", "+OK\r\n");
-    assert_has(owner_ask(owner, "SET a 2 IFEQ ifeq"), "until all peers are upgraded");
-    assert_has(owner_ask_all(owner, "MULTI;DELIFEQ a ifeq;EXEC"), "-EXECABORT");
-    assert_has(owner_ask(owner, "EVAL return~redis.call('delifeq',KEYS[1],'ifeq') 2 a b"),
-               "until all peers are upgraded");
-    owner_says(owner, "GET a", "$4\r\nifeq\r\n");
-    owner_close(owner);
-}

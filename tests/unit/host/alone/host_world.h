@@ -265,12 +265,6 @@ void node_set_usage(struct node *node, const struct mesh_usage *usage)
 
 static bool world_is_new;
 
-bool node_is_upgraded(const struct node *node)
-{
-    (void)node;
-    return true;
-}
-
 bool node_is_joined(const struct node *node)
 {
     (void)node;

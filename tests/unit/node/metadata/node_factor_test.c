@@ -181,21 +181,15 @@ TEST(test_together_namespaces_keep_a_confirmed_factor_when_one_leaves)
     net_delete(net);
 }
 
-TEST(test_older_peers_and_together_exclude_each_other)
+TEST(test_together_is_the_default_if_the_settings_prefer_it)
 {
     struct net *net = net_formed(3, 3);
-    struct node *node = net->peers[0].node;
-    struct self_record *older =
-        (struct self_record *)(uintptr_t)swim_find(node->swim, net->peers[2].node->self)->record;
 
-    older->features &= ~RELEASE_CURRENT;
-    assert_int_equal(set(net, "n", TOGETHER), STATUS_FOREIGN);
-    older->features |= RELEASE_CURRENT;
-    assert_int_equal(set(net, "a", PREFERRED), STATUS_OK); /* a default prevents no downgrade */
+    assert_int_equal(set(net, "a", PREFERRED), STATUS_OK);
     assert_int_equal(shown(net, "a").placement, PLACEMENT_SPREAD);
     assert_int_equal(shown(net, "a").conflict, CONFLICT_STRONG);
-    assert_false(node_is_too_old(node, older->features & ~RELEASE_CURRENT));
-    assert_int_equal(set(net, "n", TOGETHER), STATUS_OK);
-    assert_true(node_is_too_old(node, older->features & ~RELEASE_CURRENT));
+    net->peers[0].node->config.defaults.placement = PLACEMENT_PREFERRED;
+    assert_int_equal(set(net, "b", PREFERRED), STATUS_OK);
+    assert_int_equal(shown(net, "b").placement, PLACEMENT_PREFERRED);
     net_delete(net);
 }

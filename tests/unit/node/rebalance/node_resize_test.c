@@ -135,65 +135,6 @@ TEST(test_other_namespaces_change_only_on_request)
     net_delete(net);
 }
 
-static bool resize_found(void *is_found, const struct store_row *row)
-{
-    return *(bool *)is_found = row != NULL;
-}
-
-static bool resize_is_marked(struct net *net, unsigned index)
-{
-    struct store_range range = {.family = STORE_SYS,
-                                .from = slice_text(STORE_RESIZED_KEY),
-                                .until = slice_text(STORE_RESIZED_KEY "~"),
-                                .rows_max = 1,
-                                .bytes_max = 1024};
-    struct store store = store_memory_ports(net->peers[index].memory);
-    bool is_found = false;
-
-    (void)store.scan(store.context, &range, resize_found, &is_found);
-    return is_found;
-}
-
-TEST(test_a_change_marks_the_stores)
-{
-    struct net *net = net_formed(4, 3);
-
-    assert_false(resize_is_marked(net, 2));
-    assert_int_equal(resize_ask(net, 0, "_default", 4, true), STATUS_OK);
-    net_run(net, 20);
-    assert_true(resize_is_marked(net, 0) && resize_is_marked(net, 2));
-    net_delete(net);
-}
-
-TEST(test_a_peer_before_the_previous_release_is_refused)
-{
-    struct net *net = net_formed(4, 3);
-    struct node *node = net->peers[0].node;
-    struct self_record *older =
-        (struct self_record *)(uintptr_t)swim_find(node->swim, gc_id(net, 3))->record;
-    struct self_record *second =
-        (struct self_record *)(uintptr_t)swim_find(node->swim, gc_id(net, 2))->record;
-
-    older->features = RELEASE_PREVIOUS;
-    assert_true(node_peer_is_reachable(node, gc_id(net, 3)));
-    older->features = 63; /* as announced by 27d4c119 */
-    net_fill(net, 4, 8);
-    net_run(net, 5000);
-    assert_false(node_peer_is_reachable(node, gc_id(net, 3)));
-    assert_int_equal(net->traces[TRACE_TOO_OLD], 1);
-    assert_true(label_equal(&net_do(net, 0, &(struct op){.kind = OP_CLUSTER})->cluster.too_old,
-                            &older->name));
-    second->features = 63;
-    for (unsigned i = 0; i < 6; i++)
-        node_peer_refuse(node, gc_id(net, 2 + i % 2), i % 2 ? older->name : second->name);
-    assert_int_equal(net->traces[TRACE_TOO_OLD], 1);
-    assert_true(net_do(net, 0, &(struct op){.kind = OP_CLUSTER})->cluster.partitions_unavailable >
-                0);
-    older->features = second->features = RELEASE_PREVIOUS;
-    assert_int_equal(net_do(net, 0, &(struct op){.kind = OP_CLUSTER})->cluster.too_old.size, 0);
-    net_delete(net);
-}
-
 TEST(test_keys_are_counted_once_while_extra_copies_exist)
 {
     struct net *net = net_formed(3, 3);
