@@ -81,10 +81,10 @@ struct self_record {
 };
 #define SELF_BEHIND_TAGS (4 + SIGNATURE_SIZE) /* bytes: features and signature end the record */
 #define FEATURE_SCALES 8u                     /* the peer has an autoscaler */
-#define SELF_LEFT 1u       /* the subject left: the only source of RANK_LEFT */
-#define SELF_FULL 2u       /* its disk takes no new values */
-#define SELF_NO_RESERVE 4u /* its disk takes no repairs either */
-#define SELF_LOST_ROWS 8u  /* it may have lost rows that have no other replica */
+#define SELF_LEFT 1u                          /* the subject left: the only source of RANK_LEFT */
+#define SELF_FULL 2u                          /* its disk takes no new values */
+#define SELF_NO_RESERVE 4u                    /* its disk takes no repairs either */
+#define SELF_LOST_ROWS 8u                     /* it may have lost rows that have no other replica */
 
 enum place_state {
     PLACE_JOINING = 1,
@@ -149,8 +149,6 @@ enum balance_policy {
 };
 /* Whether others may stand in for owners in a write (docs/internals/absence.md#sloppy-quorums). */
 enum sloppy_policy { SLOPPY_DEFAULT, SLOPPY_NO, SLOPPY_YES };
-/* A HISTORY message only informs, or asks for HISTORY_STORED once the policy is durable. */
-enum history_step { HISTORY_TELL, HISTORY_ASK, HISTORY_STORED };
 /* Which keys a namespace may delete to stay within its quota. */
 enum eviction_policy {
     EVICTION_NONE,

@@ -16,6 +16,7 @@
 #define WIRE_CARRIER_DATAGRAM 1u
 #define WIRE_CARRIER_STREAM 2u
 #define WIRE_CARRIER_BOTH 3u
+#define WIRE_CARRIER_BODY WIRE_CARRIER_STREAM /* the body of an ENTRY has the same encoding */
 
 /* wire_message_name returns the lower-case name of a kind as in proto/messages.def, "unknown" for
  * a number that is not in the table. Static string. */

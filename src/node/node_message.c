@@ -35,9 +35,8 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
         node_keys_received(node, peer, &message->keyring);
     else if (message->kind == MESSAGE_REFUSED)
         node_invite_refused(node, peer, status_from_wire(message->refused.status));
-    else if (message->kind == MESSAGE_ENTRY || message->kind == MESSAGE_TOKEN ||
-             message->kind == MESSAGE_HISTORY || message->kind == MESSAGE_SERVICE)
-        node_replicated_receive(node, peer, message);
+    else if (message->kind == MESSAGE_ENTRY)
+        node_replicated_receive(node, peer, frame, &message->entry);
     else if (message->kind == MESSAGE_KEYS)
         node_keys_asked(node, peer, frame, &message->keys);
     else if (message->kind == MESSAGE_CENSUS)
@@ -72,7 +71,7 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
         node_lag_answered(node, frame->request, &message->hint_kept);
     else if (message->kind == MESSAGE_NSLOCK || message->kind == MESSAGE_NSLOCKED)
         node_nslock_message(node, peer, message);
-    else if (message->kind >= MESSAGE_SQL_MAP && message->kind <= MESSAGE_INDEXES)
+    else if (message->kind == MESSAGE_SQL_MAP || message->kind == MESSAGE_SQL_MAPPED)
         node_sql_message(node, peer, frame, message);
     else if (message->kind == MESSAGE_PREPARE)
         node_strong_prepare(node, peer, frame, &message->prepare);
@@ -88,7 +87,8 @@ static bool message_came(struct node *node, uint64_t peer, const struct frame *f
 {
     if (node_nslock_fences(node, peer, message))
         return false;
-    if (message->kind == MESSAGE_NAMESPACE && frame->request != 0 &&
+    if (message->kind == MESSAGE_ENTRY && frame->request != 0 &&
+        slice_equal(message->entry.list, slice_text(NODE_SYS_SPACE)) &&
         !node_nslock_has_lease(node, frame->request))
         return false; /* a late proposal: the namespace may have keys by now */
     node_traced_came(node, peer, message);

@@ -247,6 +247,7 @@ static void host_commit_keep(struct store_row *kept, const struct store_row *row
 {
     *kept = (struct store_row){.family = row->family,
                                .is_delete = row->is_delete,
+                               .may_use_volume = row->may_use_volume,
                                .replaced = row->replaced};
     kept->key = host_commit_copy(at, row->key);
     if (row->is_delete)

@@ -17,7 +17,6 @@
 #include "field.h"
 #include "gc/node_gc.h"
 
-#define POLICY_SIZE_MAX (1u + NS_SIZE_MAX + 84u + 16u * HISTORY_MARKS_MAX)
 #define MARK_ONE_ROW (1ull << 63) /* in the encoded bytes of a mark */
 #define ASK_US INSTANT_MS(20)
 #define STRAGGLER_US INSTANT_S(1) /* for reachable peers that no quorum needs */
@@ -38,30 +37,32 @@ static struct slice policy_name(const struct history_policy *policy)
     return slice_of(policy->name, policy->name_size);
 }
 
-static struct slice policy_encode(struct node *node, const struct history_policy *policy)
+static void policy_encode(struct node *node, const void *entry, struct writer *name,
+                          struct writer *out)
 {
-    struct writer out = effects_writer(node->fx, POLICY_SIZE_MAX);
+    const struct history_policy *policy = entry;
 
-    write_u8(&out, policy->name_size);
-    write_slice(&out, policy_name(policy));
-    write_u64(&out, policy->stamp);
-    write_u64(&out, policy->keep_ms);
-    write_u64(&out, policy->bytes_max);
-    write_u64(&out, policy->stopped);
-    write_u64(&out, policy->confirmed);
-    write_u64(&out, policy->horizon);
-    write_u64(&out, policy->lost);
-    write_u64(&out, policy->held);
-    write_u64(&out, policy->released);
+    (void)node;
+    write_slice(name, policy_name(policy));
+    write_u8(out, policy->name_size);
+    write_slice(out, policy_name(policy));
+    write_u64(out, policy->stamp);
+    write_u64(out, policy->keep_ms);
+    write_u64(out, policy->bytes_max);
+    write_u64(out, policy->stopped);
+    write_u64(out, policy->confirmed);
+    write_u64(out, policy->horizon);
+    write_u64(out, policy->lost);
+    write_u64(out, policy->held);
+    write_u64(out, policy->released);
     for (uint32_t i = 0; i < policy->mark_count; i++) {
-        write_u64(&out, policy->marks[i].time);
-        write_u64(&out, policy->marks[i].bytes | (policy->marks[i].is_one_row ? MARK_ONE_ROW : 0));
+        write_u64(out, policy->marks[i].time);
+        write_u64(out, policy->marks[i].bytes | (policy->marks[i].is_one_row ? MARK_ONE_ROW : 0));
     }
     if (policy->read != 0 || policy->lock_epoch != 0)
-        write_u64(&out, policy->read); /* older peers ignore what is shorter than a mark */
+        write_u64(out, policy->read); /* with the epoch, it is shorter than a mark */
     if (policy->lock_epoch != 0)
-        write_u32(&out, policy->lock_epoch);
-    return writer_done(&out);
+        write_u32(out, policy->lock_epoch);
 }
 
 static bool policy_decode(struct slice bytes, struct history_policy *policy)
@@ -96,20 +97,13 @@ static bool policy_decode(struct slice bytes, struct history_policy *policy)
     return !in.is_bad && policy->stamp <= CRDT_STAMP_MAX && policy->read <= CRDT_STAMP_MAX / 2;
 }
 
-static struct message policy_message(struct node *node, const struct history_policy *policy,
-                                     enum history_step step)
+/* If `asks`, each peer replies once the policy is durable there. */
+static void policy_send_all(struct node *node, const struct history_policy *policy, bool asks)
 {
-    return (struct message){
-        .kind = MESSAGE_HISTORY,
-        .history = {.step = (uint8_t)step, .policy = policy_encode(node, policy)}};
-}
+    struct message message = node_replicated_message(node, SUBSYSTEM_POLICIES, policy);
 
-static void policy_send_all(struct node *node, const struct history_policy *policy,
-                            enum history_step step)
-{
-    struct message message = policy_message(node, policy, step);
-
-    node_send_each(node, TO_REACHABLE, &message);
+    node_each_peer (node, TO_REACHABLE, id8)
+        (void)node_send(node, id8, &(struct frame){.request = asks}, &message);
 }
 
 /* --- merging */
@@ -244,7 +238,7 @@ static void policy_publish(struct node *node, struct history_policy *policy,
     (void)policy_join(node, policy, change);
     policy->has_new_mark = policy->has_new_read = false;
     (void)node_replicated_changed(node, SUBSYSTEM_POLICIES, policy, 0);
-    policy_send_all(node, policy, HISTORY_TELL);
+    policy_send_all(node, policy, false);
 }
 
 static bool policy_is_forgotten(const struct node *node, const struct history_policy *policy)
@@ -271,13 +265,13 @@ static void policy_note_ack(struct history_policy *policy, uint64_t peer)
         policy->acks[policy->ack_count++] = peer;
 }
 
-static void policy_merge(struct node *node, uint64_t peer, const struct message *received)
+static void policy_receive(struct node *node, uint64_t peer, const struct frame *frame,
+                           struct slice body)
 {
-    const struct message_history *message = &received->history;
     struct history_policy theirs, *policy;
     bool was_on, is_new_loss, is_new_epoch;
 
-    if (!policy_decode(message->policy, &theirs) ||
+    if (!policy_decode(body, &theirs) ||
         (peer ? policy_is_forgotten(node, &theirs) : !node->spaces))
         return;
     policy = node_policy(node, policy_name(&theirs));
@@ -295,15 +289,21 @@ static void policy_merge(struct node *node, uint64_t peer, const struct message 
     if (policy_join(node, policy, &theirs))
         (void)node_replicated_changed(node, SUBSYSTEM_POLICIES, policy, 0);
     if (peer != 0 && (was_on != (policy->keep_ms > 0) || is_new_loss || is_new_epoch))
-        policy_send_all(node, policy, HISTORY_TELL);
-    if (message->step == HISTORY_ASK && node_replicated_is_saved(node, SUBSYSTEM_POLICIES)) {
-        struct message stored = policy_message(node, policy, HISTORY_STORED);
+        policy_send_all(node, policy, false);
+    if (frame->request != 0 && !(frame->flags & FRAME_REPLY) &&
+        node_replicated_is_saved(node, SUBSYSTEM_POLICIES)) {
+        struct message stored = node_replicated_message(node, SUBSYSTEM_POLICIES, policy);
 
-        (void)node_send_plain(node, peer, &stored);
+        node_send_reply(node, peer, frame->request, &stored);
     }
-    if (message->step == HISTORY_STORED && theirs.keep_ms > 0 &&
-        theirs.stopped == policy->stopped && theirs.confirmed == policy->confirmed)
+    if (frame->flags & FRAME_REPLY && theirs.keep_ms > 0 && theirs.stopped == policy->stopped &&
+        theirs.confirmed == policy->confirmed)
         policy_note_ack(policy, peer);
+}
+
+static void policy_merge(struct node *node, uint64_t peer, struct slice body)
+{
+    policy_receive(node, peer, &(struct frame){0}, body);
 }
 
 /* --- turning a policy on and off */
@@ -418,7 +418,7 @@ bool node_policy_confirm(struct node *node, struct slice name)
     }
     if (node->now >= policy->asked_at + ASK_US) {
         policy->asked_at = node->now;
-        policy_send_all(node, policy, HISTORY_ASK);
+        policy_send_all(node, policy, true);
     }
     return false;
 }
@@ -645,19 +645,11 @@ static const void *policy_at(const struct node *node, uint32_t index)
     return index < node->history.count ? node->history.policies[index] : NULL;
 }
 
-static struct message policy_entry(struct node *node, const void *policy, struct writer *name)
-{
-    write_slice(name, policy_name(policy));
-    return policy_message(node, policy, HISTORY_TELL);
-}
-
 static const struct replicated_list policy_list = {.prefix = "history/",
                                                    .at = policy_at,
-                                                   .encode = policy_entry,
+                                                   .encode = policy_encode,
                                                    .merge = policy_merge,
-                                                   .kind = MESSAGE_HISTORY,
-                                                   .body_at =
-                                                       offsetof(struct message, history.policy)};
+                                                   .poll = policy_receive};
 
 const struct node_subsystem node_policies_subsystem = {.close = node_policies_close,
                                                        .tick = node_policies_tick,

@@ -18,7 +18,7 @@ void node_table_received(struct node *node, const struct swim_from *sender,
         return;
     }
     is_near = node_cell_heard(node, peer, table);
-    node_replicated_compare(node, peer, message);
+    node_replicated_compare(node, peer, table->entries);
     node_keys_tell(node, peer, table->keyring, table->keyring_by);
     if (node->phase == NODE_OPEN && node->place && !place_is_listed(node->place, peer))
         node_services_compare_shared(node, peer, table);

@@ -67,9 +67,6 @@ void node_peer_message(struct node *node, const struct swim_from *sender,
         if (node->phase != NODE_READING) /* or it would pass for a record from the disk */
             node_place_received(node, message->place.record);
         break;
-    case MESSAGE_NAMESPACE:
-        node_replicated_receive(node, sender->id8, message);
-        break;
     case MESSAGE_FIND_NODE:
     case MESSAGE_NODES:
         node_overlay_message(node, sender->id8, &sender->address, message);

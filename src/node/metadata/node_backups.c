@@ -60,15 +60,17 @@ static const void *backups_at(const struct node *node, uint32_t index)
     return NULL;
 }
 
-static struct message backups_encode(struct node *node, const void *entry, struct writer *name)
+static void backups_encode(struct node *node, const void *entry, struct writer *name,
+                           struct writer *body)
 {
+    (void)node;
     write_u8(name, backups_bytes(entry).data[0]);
-    return (struct message){.entry.body = effects_copy(node->fx, backups_bytes(entry))};
+    write_slice(body, backups_bytes(entry));
 }
 
-static void backups_merge(struct node *node, uint64_t peer, const struct message *message)
+static void backups_merge(struct node *node, uint64_t peer, struct slice body)
 {
-    const struct backup_entry *entry = backups_take(node, message->entry.body);
+    const struct backup_entry *entry = backups_take(node, body);
 
     (void)peer;
     if (entry)

@@ -14,10 +14,8 @@
 
 enum status node_expel(struct node *node, const struct node_id *id)
 {
-    const struct message message = {.kind = MESSAGE_TOKEN,
-                                    .token = {.hash = slice_of(id->bytes, NODE_ID_SIZE),
-                                              .made_ms = node->wall_ms,
-                                              .is_revoked = 1}};
+    struct token token = {.made_ms = node->wall_ms, .is_revoked = true};
+    struct message message;
     uint64_t id8 = id_prefix(id);
 
     if (!node->place || node->phase != NODE_OPEN)
@@ -28,8 +26,10 @@ enum status node_expel(struct node *node, const struct node_id *id)
         return STATUS_MISSING;
     if (tokens_count(node->tokens) >= TOKENS_MAX)
         return STATUS_FULL;
+    memcpy(token.hash, id->bytes, NODE_ID_SIZE);
+    message = node_replicated_message(node, SUBSYSTEM_TOKENS, &token);
     node_send_all(node, &message); /* first, or it would not hear of it */
-    node_replicated_receive(node, node->self, &message);
+    node_replicated_receive(node, node->self, &(struct frame){0}, &message.entry);
     node_expel_watch(node);
     return STATUS_OK;
 }

@@ -28,16 +28,18 @@ static uint8_t tokens_text(uint8_t *room, struct slice text)
     return (uint8_t)text.size;
 }
 
-static void tokens_received(struct node *node, uint64_t peer, const struct message *received)
+static void tokens_received(struct node *node, uint64_t peer, struct slice body)
 {
-    const struct message_token *message = &received->token;
+    struct message received;
+    enum status status = wire_stream_decode(MESSAGE_TOKEN, body, &received);
+    const struct message_token *message = &received.token;
     struct token token = {.scopes = message->scopes,
                           .made_ms = message->made_ms,
                           .expires_ms = message->expires_ms,
                           .is_revoked = message->is_revoked != 0};
 
     (void)peer;
-    if (message->hash.size != TOKEN_HASH_SIZE) {
+    if (status != STATUS_OK || message->hash.size != TOKEN_HASH_SIZE) {
         metric_add(&node->metrics, METRIC_DROP_MALFORMED, 1);
         return;
     }
@@ -48,20 +50,22 @@ static void tokens_received(struct node *node, uint64_t peer, const struct messa
         node_expel_learned(node, token_id(&token));
 }
 
-static struct message tokens_encode(struct node *node, const void *entry, struct writer *name)
+static void tokens_encode(struct node *node, const void *entry, struct writer *name,
+                          struct writer *body)
 {
     const struct token *token = entry;
+    const struct message message = {.kind = MESSAGE_TOKEN,
+                                    .token = {.hash = slice_of(token->hash, TOKEN_HASH_SIZE),
+                                              .scopes = token->scopes,
+                                              .name = slice_of(token->name, token->name_size),
+                                              .prefix = slice_of(token->prefix, token->prefix_size),
+                                              .made_ms = token->made_ms,
+                                              .expires_ms = token->expires_ms,
+                                              .is_revoked = token->is_revoked}};
 
     (void)node;
     write_u64(name, token_id(token));
-    return (struct message){.kind = MESSAGE_TOKEN,
-                            .token = {.hash = slice_of(token->hash, TOKEN_HASH_SIZE),
-                                      .scopes = token->scopes,
-                                      .name = slice_of(token->name, token->name_size),
-                                      .prefix = slice_of(token->prefix, token->prefix_size),
-                                      .made_ms = token->made_ms,
-                                      .expires_ms = token->expires_ms,
-                                      .is_revoked = token->is_revoked}};
+    ensure(wire_stream_encode(body, &message) == STATUS_OK);
 }
 
 static const void *tokens_entry(const struct node *node, uint32_t index)
@@ -74,44 +78,11 @@ static uint64_t tokens_sum(const struct node *node)
     return tokens_digest(node->tokens);
 }
 
-/* Returns an id whose lowest bit is replaced by whether the token is revoked. */
-static uint64_t tokens_word(const struct token *token)
-{
-    return (token_id(token) & ~UINT64_C(1)) | token->is_revoked;
-}
-
-static struct slice tokens_brief(struct node *node)
-{
-    uint32_t count = tokens_count(node->tokens);
-    struct writer out = effects_writer(node->fx, 8u * count);
-
-    for (uint32_t i = 0; i < count; i++)
-        write_u64(&out, tokens_word(tokens_at(node->tokens, i)));
-    return writer_done(&out);
-}
-
-static bool tokens_brief_has(const struct node *node, const void *token, struct slice brief)
-{
-    (void)node;
-    for (struct reader in = reader_over(brief); reader_left(&in) >= 8;) {
-        uint64_t theirs = read_u64(&in);
-
-        if (theirs == tokens_word(token) || theirs == (token_id(token) | 1))
-            return true;
-    }
-    return false;
-}
-
 static const struct replicated_list tokens_replicated = {.prefix = "token/",
                                                          .at = tokens_entry,
                                                          .encode = tokens_encode,
                                                          .merge = tokens_received,
-                                                         .digest = tokens_sum,
-                                                         .kind = MESSAGE_TOKEN,
-                                                         .brief_at =
-                                                             offsetof(struct message, table.tokens),
-                                                         .brief = tokens_brief,
-                                                         .is_in_brief = tokens_brief_has};
+                                                         .digest = tokens_sum};
 
 const struct node_subsystem node_tokens_subsystem = {.list = &tokens_replicated};
 

@@ -149,14 +149,25 @@ static const void *index_list_at(const struct node *node, uint32_t index)
     return index == 0 && node->state.sql && node->state.sql->indexes.count > 0 ? node : NULL;
 }
 
-static struct message index_list_encode(struct node *node, const void *entry, struct writer *name)
+static void index_list_encode(struct node *node, const void *entry, struct writer *name,
+                              struct writer *body)
 {
     (void)entry, (void)name;
-    return (struct message){.kind = MESSAGE_INDEXES, .indexes.list = node_index_list(node)};
+    write_slice(body, node_index_list(node));
 }
 
-const struct replicated_list node_index_definitions = {
-    .kind = MESSAGE_INDEXES, .at = index_list_at, .encode = index_list_encode};
+static void index_list_merge(struct node *node, uint64_t peer, struct slice list)
+{
+    uint16_t progress;
+
+    (void)peer;
+    if (node->phase == NODE_READING)
+        return; /* the list on the disk comes first */
+    (void)node_sql(node);
+    for (struct reader in = reader_over(list); reader_left(&in) > 0;)
+        (void)index_take(node, &in, &progress);
+    node_wake_by(node, SUBSYSTEM_SQL, node->now);
+}
 
 /* --- clients */
 
@@ -225,32 +236,39 @@ void node_index_begin(struct node *node, struct node_task *task)
 
     (void)node_sql(node);
     status = task->op.ns.size > 0 ? index_change(node, &task->op) : STATUS_OK;
-    list = index_list_encode(node, NULL, NULL);
+    list = node_replicated_message(node, SUBSYSTEM_SQL, node);
     if (status == STATUS_OK)
         node_broadcast_start(node, task, &node_index_poll, (struct broadcast_scope){0}, &list);
     else
         node_task_fail(node, task, status);
 }
 
-void node_index_message(struct node *node, uint64_t peer, const struct frame *frame,
-                        const struct message_indexes *message)
+/* A peer answers a poll with its own list, which has its progress. */
+static void index_list_poll(struct node *node, uint64_t peer, const struct frame *frame,
+                            struct slice list)
 {
     struct node_task *task = node_broadcast_find(node, &node_index_poll, frame->request);
-    uint16_t progress;
 
     if (node->phase == NODE_READING)
-        return; /* the list on the disk comes first */
-    for (struct reader in = reader_over(message->list); reader_left(&in) > 0;)
-        (void)index_take(node, &in, &progress);
-    if (frame->request != 0 && !(frame->flags & FRAME_REPLY)) {
-        struct message list = index_list_encode(node, NULL, NULL);
+        return;
+    index_list_merge(node, peer, list);
+    if (!(frame->flags & FRAME_REPLY)) {
+        struct message own = node_replicated_message(node, SUBSYSTEM_SQL, node);
 
-        node_send_reply(node, peer, frame->request, &list);
+        node_send_reply(node, peer, frame->request, &own);
     } else if (task) {
-        node_broadcast_keep(task, peer, message->list);
+        node_broadcast_keep(task, peer, list);
         node_broadcast_member_replied(node, task);
     }
 }
+
+/* No row has this prefix: node_index_load reads the stored list. */
+const struct replicated_list node_index_definitions = {.prefix = "index-list/",
+                                                       .at = index_list_at,
+                                                       .encode = index_list_encode,
+                                                       .merge = index_list_merge,
+                                                       .poll = index_list_poll,
+                                                       .stores_itself = true};
 
 void node_indexes_close(struct node_indexes *indexes)
 {

@@ -93,10 +93,8 @@ void node_sql_message(struct node *node, uint64_t peer, const struct frame *fram
         node_sql_serve(node, peer, frame->request, &message->sql_map);
         return;
     }
-    if (message->kind == MESSAGE_INDEXES)
-        node_index_message(node, peer, frame, &message->indexes);
     list_each (struct sql_run, run, &sql->running, in_runs)
-        if (message->kind == MESSAGE_SQL_MAPPED && run->gathering.request == frame->request)
+        if (run->gathering.request == frame->request)
             node_gathering_answered(node, run, peer, &message->sql_mapped);
     node_wake_by(node, SUBSYSTEM_SQL, node->now);
 }

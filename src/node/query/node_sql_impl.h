@@ -233,8 +233,6 @@ void node_index_names(const struct node_indexes *indexes, struct buffer *out);
 struct slice node_index_list(struct node *node);
 extern const struct replicated_list node_index_definitions;
 extern const struct broadcast_kind node_index_poll;
-void node_index_message(struct node *node, uint64_t peer, const struct frame *frame,
-                        const struct message_indexes *message);
 void node_indexes_close(struct node_indexes *indexes);
 
 /* --- node_index_rows.c */

@@ -1,4 +1,7 @@
 /* node_replicated.c: see node_replicated.h. */
+#include <stdlib.h>
+
+#include "bisect.h"
 #include "node_core_impl.h"
 
 #define REMOVED_MAX (16u << 20)
@@ -19,45 +22,16 @@ static const struct replicated_list *list_of(const struct node *node, enum subsy
     for (enum subsystem id = 0; id < SUBSYSTEM_COUNT; id++)                                        \
         for (const struct replicated_list *it = list_of(node, id); it; it = NULL)
 
-static struct slice *message_field(const struct message *message, size_t offset)
-{
-    return (struct slice *)((uintptr_t)message + offset);
-}
-
-static size_t list_body_at(const struct replicated_list *list)
-{
-    return list->kind ? list->body_at : offsetof(struct message, entry.body);
-}
-
-static struct message list_encode(struct node *node, const struct replicated_list *list,
-                                  const void *entry, struct writer *name)
-{
-    struct message message = list->encode(node, entry, name);
-
-    if (!list->kind) {
-        message.kind = MESSAGE_ENTRY;
-        message.entry.list = slice_text(list->prefix);
-    }
-    return message;
-}
-
 /* --- the disk */
 
 static void list_row(struct node *node, const struct replicated_list *list, const void *entry,
                      struct store_row *row)
 {
-    struct writer key = writer_local(REPLICATED_NAME_MAX), body;
-    struct message message;
+    struct writer key = writer_local(REPLICATED_NAME_MAX);
+    SCRATCH_WRITER(body, REPLICATED_BODY_MAX);
 
     write_slice(&key, slice_text(list->prefix));
-    message = list_encode(node, list, entry, &key);
-    if (list_body_at(list)) {
-        node_persist_row(node, row, writer_done(&key),
-                         *message_field(&message, list_body_at(list)));
-        return;
-    }
-    body = effects_writer(node->fx, wire_stream_size(&message));
-    ensure(wire_stream_encode(&body, &message) == STATUS_OK);
+    list->encode(node, entry, &key, &body);
     node_persist_row(node, row, writer_done(&key), writer_done(&body));
 }
 
@@ -141,7 +115,7 @@ bool node_replicated_is_saved(const struct node *node, enum subsystem list)
 void node_replicated_unsave(struct node *node)
 {
     each_list (id, list)
-        node->state.replicated->is_unsaved[id] = list->prefix && !list->is_batched;
+        node->state.replicated->is_unsaved[id] = !list->stores_itself;
 }
 
 /* Deletions come first, because an entry may have been added again. */
@@ -180,27 +154,33 @@ static void replicated_close(struct node *node)
 void node_replicated_load(struct node *node, struct slice key, struct slice body)
 {
     each_list (id, list) {
-        struct message message = {.kind = list->kind ? list->kind : MESSAGE_ENTRY};
-
-        if (!list->prefix || !slice_has_prefix(key, slice_text(list->prefix)))
-            continue;
-        if (list_body_at(list))
-            *message_field(&message, list_body_at(list)) = body;
-        else if (wire_stream_decode(list->kind, body, &message) != STATUS_OK)
+        if (!slice_has_prefix(key, slice_text(list->prefix)))
             continue;
         node->state.replicated->is_loading = true;
-        list->merge(node, 0, &message);
+        list->merge(node, 0, body);
         node->state.replicated->is_loading = false;
     }
 }
 
 /* --- other peers */
 
-struct message node_replicated_message(struct node *node, enum subsystem list, const void *entry)
+static struct slice list_body(struct node *node, enum subsystem list, const void *entry,
+                              struct writer *body)
 {
     struct writer unused = writer_local(REPLICATED_NAME_MAX);
 
-    return list_encode(node, list_of(node, list), entry, &unused);
+    list_of(node, list)->encode(node, entry, &unused, body);
+    return writer_done(body);
+}
+
+struct message node_replicated_message(struct node *node, enum subsystem list, const void *entry)
+{
+    SCRATCH_WRITER(body, REPLICATED_BODY_MAX);
+
+    return (struct message){
+        .kind = MESSAGE_ENTRY,
+        .entry = {.list = slice_text(list_of(node, list)->prefix),
+                  .body = effects_copy(node->fx, list_body(node, list, entry, &body))}};
 }
 
 void node_replicated_send(struct node *node, enum subsystem list, uint64_t peer, const void *entry)
@@ -213,29 +193,25 @@ void node_replicated_send(struct node *node, enum subsystem list, uint64_t peer,
     (void)node_send_plain(node, peer, &message);
 }
 
-static void list_send_missing(struct node *node, enum subsystem id, uint64_t peer,
-                              const struct slice *brief)
-{
-    const struct replicated_list *list = list_of(node, id);
-    const void *entry;
-
-    for (uint32_t i = 0; (entry = list->at(node, i)); i++)
-        if (!brief || !list->is_in_brief(node, entry, *brief))
-            node_replicated_send(node, id, peer, entry);
-}
-
 void node_replicated_send_all(struct node *node, enum subsystem list, uint64_t peer)
 {
-    list_send_missing(node, list, peer, NULL);
+    const void *entry;
+
+    for (uint32_t i = 0; (entry = list_of(node, list)->at(node, i)); i++)
+        node_replicated_send(node, list, peer, entry);
 }
 
-void node_replicated_receive(struct node *node, uint64_t peer, const struct message *message)
+void node_replicated_receive(struct node *node, uint64_t peer, const struct frame *frame,
+                             const struct message_entry *entry)
 {
-    each_list (id, list)
-        if (list->kind ? list->kind == message->kind
-                       : message->kind == MESSAGE_ENTRY &&
-                             slice_equal(message->entry.list, slice_text(list->prefix)))
-            list->merge(node, peer, message);
+    each_list (id, list) {
+        if (!slice_equal(entry->list, slice_text(list->prefix)))
+            continue;
+        if (frame->request != 0 && list->poll)
+            list->poll(node, peer, frame, entry->body);
+        else
+            list->merge(node, peer, entry->body);
+    }
 }
 
 uint64_t node_replicated_digest(const struct node *node)
@@ -247,29 +223,65 @@ uint64_t node_replicated_digest(const struct node *node)
     return sum;
 }
 
-void node_replicated_brief(struct node *node, struct message *table)
+static uint64_t list_hash(struct node *node, enum subsystem list, const void *entry)
 {
-    each_list (id, list)
-        if (list->brief)
-            *message_field(table, list->brief_at) = list->brief(node);
+    SCRATCH_WRITER(out, REPLICATED_BODY_MAX);
+    struct slice body = list_body(node, list, entry, &out);
+
+    return hash_sip64(node->founding.hash_seed, body.data, body.size) + list;
 }
 
-void node_replicated_compare(struct node *node, uint64_t peer, const struct message *table)
+static int replicated_order(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(uint64_t));
+}
+
+struct slice node_replicated_hashes(struct node *node)
+{
+    uint32_t count = 0;
+    const void *entry;
+    struct writer out;
+
+    each_list (id, list)
+        count += list->digest ? replicated_rows(node, id, NULL) : 0;
+    if (count == 0)
+        return SLICE_NONE;
+    out = effects_writer(node->fx, sizeof(uint64_t) * count);
+    each_list (id, list)
+        for (uint32_t i = 0; list->digest && (entry = list->at(node, i)); i++)
+            write_u64(&out, list_hash(node, id, entry));
+    qsort(out.data, count, sizeof(uint64_t), replicated_order);
+    return writer_done(&out);
+}
+
+static bool replicated_is_listed(struct slice hashes, uint64_t hash)
+{
+    uint32_t at, count = (uint32_t)(hashes.size / sizeof(hash));
+
+    BISECT(at, count, bytes_load_u64(hashes.data + sizeof(hash) * at) < hash);
+    return at < count && bytes_load_u64(hashes.data + sizeof(hash) * at) == hash;
+}
+
+void node_replicated_compare(struct node *node, uint64_t peer, struct slice hashes)
 {
     bool is_other_cell =
         node->phase == NODE_OPEN && node->place && !place_is_listed(node->place, peer);
+    const void *entry;
 
-    each_list (id, list)
-        if (!list->compares_itself && (list->digest || is_other_cell))
-            list_send_missing(node, id, peer,
-                              list->brief ? message_field(table, list->brief_at) : NULL);
+    each_list (id, list) {
+        if (list->compares_itself || (!list->digest && !is_other_cell))
+            continue;
+        for (uint32_t i = 0; (entry = list->at(node, i)); i++)
+            if (!replicated_is_listed(hashes, list_hash(node, id, entry)))
+                node_replicated_send(node, id, peer, entry);
+    }
 }
 
 static void replicated_linked(struct node *node, struct node_link *link)
 {
     each_list (id, list)
         if (!list->compares_itself && !list->digest)
-            list_send_missing(node, id, link->peer, NULL);
+            node_replicated_send_all(node, id, link->peer);
 }
 
 const struct node_subsystem node_replicated_subsystem = {.state_size =

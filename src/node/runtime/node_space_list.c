@@ -1,15 +1,8 @@
 /* node_space_list.c: changes of the settings of namespaces, and their replicated list. The records
  * themselves are kept by place_spaces. */
-#include <stdlib.h>
-
-#include "bisect.h"
 #include "node_core_impl.h"
 
 #define SPACE_DEFAULT "_default"
-#define BRIEF_ROW 16u
-#define BRIEF_UNSORTED_MAX                                                                         \
-    (2 * BRIEF_ROW * (NAMESPACES_OLD_MAX + NAMESPACES_GONE_MAX)) /* bytes                          \
-                                                                  */
 
 static struct slice space_name(const struct space_record *record)
 {
@@ -31,12 +24,7 @@ static void space_changed(struct node *node, const struct space_record *record, 
 
 static struct message space_message(struct node *node, const struct space_record *record)
 {
-    struct writer out = effects_writer(node->fx, NAMESPACE_RECORD_SIZE_MAX);
-    struct message message = {.kind = MESSAGE_NAMESPACE};
-
-    if (wire_space_encode(record, &out) == STATUS_OK)
-        message.namespace.record = writer_done(&out);
-    return message;
+    return node_replicated_message(node, SUBSYSTEM_SPACES, record);
 }
 
 void node_space_send(struct node *node, uint64_t peer, struct slice name)
@@ -45,9 +33,8 @@ void node_space_send(struct node *node, uint64_t peer, struct slice name)
                          node->spaces ? place_spaces_find(node->spaces, name) : NULL);
 }
 
-static void space_merge(struct node *node, uint64_t peer, const struct message *message)
+static void space_merge(struct node *node, uint64_t peer, struct slice bytes)
 {
-    struct slice bytes = message->namespace.record;
     struct space_record record;
 
     (void)peer;
@@ -171,68 +158,12 @@ void node_space_moved(struct node *node)
         record.settings.is_moving = false;
         record.replicas_stamp = (record.replicas_stamp + 1) | 1;
         message = space_message(node, &record);
-        space_merge(node, node->self, &message);
+        space_merge(node, node->self, message.entry.body);
         node_send_all(node, &message);
     }
 }
 
-/* --- comparing tables with one peer */
-
-static int space_compare_rows(const void *a, const void *b)
-{
-    return memcmp(a, b, BRIEF_ROW);
-}
-
-/* The list in brief, for TABLE. */
-static struct slice space_brief(struct node *node)
-{
-    uint32_t count = node->spaces ? place_spaces_count(node->spaces) : 0;
-    struct writer out = effects_writer(node->fx, 32u * count);
-
-    for (uint32_t i = 0; i < count; i++) {
-        const struct space_record *record = place_spaces_at(node->spaces, i);
-
-        write_u64(&out, place_spaces_name_hash(node->spaces, space_name(record)));
-        write_u64(&out, record->stamp);
-        if (record->replicas_stamp == 0)
-            continue;
-        write_u64(&out, place_spaces_name_hash(node->spaces, space_name(record)) + 1);
-        write_u64(&out, record->replicas_stamp);
-    }
-    if (out.size > 0)
-        qsort(out.data, out.size / BRIEF_ROW, BRIEF_ROW, space_compare_rows);
-    return writer_done(&out);
-}
-
-/* Returns whether a brief list has `name` with this stamp or a later one. Only a list that is too
- * long for an older peer is known to be sorted. */
-static bool space_is_in(struct slice brief, uint64_t name, uint64_t stamp)
-{
-    struct reader in = reader_over(brief);
-    bool is_known = stamp == 0;
-
-    if (brief.size > BRIEF_UNSORTED_MAX) {
-        uint32_t at, count = (uint32_t)(brief.size / BRIEF_ROW);
-
-        BISECT(at, count, bytes_load_u64(brief.data + BRIEF_ROW * at) < name);
-        in = reader_over(slice_of(brief.data + BRIEF_ROW * at, at < count ? BRIEF_ROW : 0));
-    }
-    while (reader_left(&in) >= BRIEF_ROW) {
-        uint64_t hash = read_u64(&in), known = read_u64(&in);
-
-        is_known |= hash == name && known >= stamp;
-    }
-    return is_known;
-}
-
-static bool space_is_in_brief(const struct node *node, const void *entry, struct slice brief)
-{
-    const struct space_record *record = entry;
-    uint64_t name = place_spaces_name_hash(node->spaces, space_name(record));
-
-    return space_is_in(brief, name, record->stamp) &&
-           space_is_in(brief, name + 1, record->replicas_stamp);
-}
+/* --- the replicated list */
 
 /* Requests the settings that this peer has missed. They arrive before any reply on the new link. */
 static void space_linked(struct node *node, struct node_link *link)
@@ -249,10 +180,12 @@ static const void *space_at(const struct node *node, uint32_t index)
                : NULL;
 }
 
-static struct message space_encode(struct node *node, const void *record, struct writer *name)
+static void space_encode(struct node *node, const void *record, struct writer *name,
+                         struct writer *body)
 {
+    (void)node;
     write_slice(name, space_name(record));
-    return space_message(node, record);
+    (void)(wire_space_encode(record, body) == STATUS_OK); /* an empty body is refused by a merge */
 }
 
 static uint64_t space_digest(const struct node *node)
@@ -261,16 +194,12 @@ static uint64_t space_digest(const struct node *node)
 }
 
 static const struct replicated_list space_list = {
-    .prefix = "space/",
+    .prefix = NODE_SYS_SPACE,
     .at = space_at,
     .encode = space_encode,
     .merge = space_merge,
     .digest = space_digest,
-    .kind = MESSAGE_NAMESPACE,
-    .body_at = offsetof(struct message, namespace.record),
-    .brief_at = offsetof(struct message, table.spaces),
-    .brief = space_brief,
-    .is_in_brief = space_is_in_brief,
-    .is_batched = true};
+    .stores_itself = true /* node_persist.c, with the placement list */
+};
 
 const struct node_subsystem node_spaces_subsystem = {.list = &space_list, .linked = space_linked};

@@ -51,6 +51,7 @@
 #define NODE_SYS_SEEDS "seeds"       /* node_join_keep */
 #define NODE_SYS_SEQUENCE "sequence" /* node_sequence.c; read after the members */
 #define NODE_SYS_MEMBER "member/"    /* names of rows of `sys` begin with it */
+#define NODE_SYS_SPACE "space/"
 #define NODE_SYS_PLACE "place/"
 
 /* Test, set and clear one bit of a bitmap, such as a map of partitions. */

@@ -25,7 +25,7 @@ static bool table_is_in(uint64_t ranges, uint64_t id8)
 /* Everything but rows, which is short. */
 static struct message table_head(struct node *node, bool is_reply)
 {
-    struct message message = {
+    return (struct message){
         .kind = MESSAGE_TABLE,
         .table = {.is_reply = is_reply,
                   .founding = node_founding_hash(node),
@@ -33,10 +33,8 @@ static struct message table_head(struct node *node, bool is_reply)
                   .shared = node_cell_view(node) > 0 ? catalog_shared_digest(node->catalog) | 1 : 0,
                   .peers = node->place ? place_count(node->place) : 0,
                   .keyring = node->keyring.stamp,
-                  .keyring_by = node->keyring.by}};
-
-    node_replicated_brief(node, &message);
-    return message;
+                  .keyring_by = node->keyring.by,
+                  .entries = node_replicated_hashes(node)}};
 }
 
 void node_table_brief(struct node *node, uint64_t peer, bool is_reply)

@@ -103,7 +103,7 @@ void edge_backups_reply(struct edge_answer *answer, const struct result *result)
 {
     json_t *body;
 
-    if (edge_answer_failed(answer, result))
+    if (edge_answer_failure(answer, result))
         return;
     body = json_object();
     for (unsigned i = 0; i < BACKUP_RECORDS; i++)

@@ -166,10 +166,6 @@ TEST(test_answers)
     result.status = STATUS_CONFLICT;
     client_reply(&client, &result);
     assert_has(client_take(&client), "can change only while a namespace is empty");
-    result.status = STATUS_FOREIGN;
-    assert_true(put_body("{\"conflict\":\"strong\"}"));
-    client_reply(&client, &result);
-    assert_has(client_take(&client), "a peer with an older version");
     result.status = STATUS_UNSUPPORTED;
     assert_true(put_body("{\"replicas\":5}"));
     client_reply(&client, &result);

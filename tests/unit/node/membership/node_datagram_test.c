@@ -23,7 +23,7 @@ static uint64_t drops(struct net *net, unsigned peer)
 TEST(test_junk_is_counted_and_answered_by_nothing)
 {
     struct net *net = net_formed(1, 3);
-    const uint8_t first = 0xc1; /* magic and version: gets past the first look */
+    const uint8_t first = 0xc0 | PEER_PROTOCOL; /* magic and version: gets past the first look */
     uint8_t junk[DATAGRAM_SIZE_MAX + 100];
     struct prng prng;
     uint64_t before = drops(net, 0);

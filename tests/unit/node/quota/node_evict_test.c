@@ -373,7 +373,6 @@ static struct net *together_cache_new(enum eviction_policy policy)
     struct net *net = net_formed(3, 3);
     struct op op = settings_op(policy, CONFLICT_STRONG);
 
-    assert_int_equal(net_do(net, 0, &op)->status, STATUS_INCOMPLETE);
     op.space.settings.placement = PLACEMENT_TOGETHER;
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     net_run(net, 3000);

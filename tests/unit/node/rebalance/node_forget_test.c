@@ -74,6 +74,21 @@ static uint64_t last_loss_ms(struct net *net, unsigned viewer)
 }
 
 /* `backup --keep` relies on the record, through any peer and at any later time. */
+TEST(test_a_peer_of_another_release_is_not_forgotten)
+{
+    struct net *net = forgetful(4, 3);
+    struct address address = net_address(3);
+
+    net_kill(net, 3);
+    for (unsigned i = 0; i < 3; i++) {
+        net->peers[i].node->fx = &net->fx;
+        node_release_refuse(net->peers[i].node, &address);
+    }
+    net_run(net, 3 * AFTER_MS);
+    assert_int_equal(net_place(net, 0, 3), PLACE_ACTIVE);
+    net_delete(net);
+}
+
 TEST(test_a_loss_of_keys_is_remembered_by_all_peers)
 {
     for (uint8_t replicas = 1; replicas <= 3; replicas += 2) {

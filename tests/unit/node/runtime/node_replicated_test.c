@@ -24,20 +24,22 @@ static const void *set_at(const struct node *node, uint32_t index)
     return index < set_of(node)->count ? &set_of(node)->items[index] : NULL;
 }
 
-static struct message set_encode(struct node *node, const void *item, struct writer *name)
+static void set_encode(struct node *node, const void *item, struct writer *name,
+                       struct writer *body)
 {
+    (void)node;
     write_bytes(name, item, 1);
-    return (struct message){.entry.body = effects_copy(node->fx, slice_of(item, 1))};
+    write_bytes(body, item, 1);
 }
 
-static void set_merge(struct node *node, uint64_t peer, const struct message *message)
+static void set_merge(struct node *node, uint64_t peer, struct slice body)
 {
     struct set *set = set_of(node);
 
     (void)peer;
-    if (memchr(set->items, message->entry.body.data[0], set->count))
+    if (memchr(set->items, body.data[0], set->count))
         return;
-    set->items[set->count++] = message->entry.body.data[0];
+    set->items[set->count++] = body.data[0];
     (void)node_replicated_changed(node, LIST, &set->items[set->count - 1], 0);
 }
 
@@ -82,7 +84,7 @@ static void add(struct net *net, unsigned index, const char *item)
     struct node *node = net->peers[index].node;
 
     node->fx = &net->fx;
-    set_merge(node, node->self, &(struct message){.entry.body = slice_text(item)});
+    set_merge(node, node->self, slice_text(item));
     gc_flush(net, index);
 }
 
@@ -105,6 +107,30 @@ TEST(test_a_new_list_is_stored_and_reaches_a_peer_that_was_down)
     restart(net, 2);
     net_run(net, 100);
     assert_int_equal(sets[2].count, 2);
+    net_delete(net);
+}
+
+TEST(test_only_missing_entries_are_sent)
+{
+    struct net *net = net_formed(2, 3);
+    struct node *node = net->peers[0].node;
+    uint8_t hashes[64];
+    struct slice known;
+    uint64_t sent;
+
+    add_row(net, 0);
+    add(net, 0, "a");
+    add(net, 0, "b");
+    node->fx = &net->fx;
+    known = node_replicated_hashes(node);
+    assert_true(known.size <= sizeof(hashes));
+    known = slice_of(memcpy(hashes, known.data, known.size), known.size);
+    add(net, 0, "c");
+    node->fx = &net->fx;
+    sent = net_metric(net, 0, METRIC_MESH_MESSAGES_OUT);
+    node_replicated_compare(node, net->peers[1].node->self, known);
+    assert_int_equal(net_metric(net, 0, METRIC_MESH_MESSAGES_OUT), sent + 1);
+    gc_flush(net, 0);
     net_delete(net);
 }
 
