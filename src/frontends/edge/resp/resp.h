@@ -551,17 +551,6 @@ static inline bool resp_is_together(const struct resp_call *call)
 
     return config->together && config->together(config->context, resp_ns(call->resp));
 }
-/* Returns whether no peer runs an older release. Such a peer cannot join `together` namespaces. */
-static inline bool resp_is_upgraded(const struct resp_call *call)
-{
-    const struct edge_config *config = &call->conn->edge->config;
-
-    return !config->upgraded || resp_is_together(call) || config->upgraded(config->context);
-}
-/* Returns whether a command needs upgraded peers, and sets call->fault if some are not. An older
- * replica would skip a new kind of write when it applies a transaction that a newer one has begun.
- */
-bool resp_awaits_upgrade(struct resp_call *call);
 /* resp_edit_name is what a command about several keys asks of each: GET for MGET. */
 const char *resp_edit_name(const struct resp_command *command);
 /* resp_edit_ask makes call->op of steps for its key. */
