@@ -37,7 +37,6 @@ struct store_row {
     bool may_use_reserve; /* a tombstone, a repair: written though the disk is nearly full */
     bool adds_data;       /* with may_use_reserve: it must leave space for later deletes */
     bool is_dependent;    /* it builds on a write that is still queued; see store_is_dependent */
-    bool may_use_volume;  /* no peer will be downgraded to a version without volumes */
     uint32_t full_size;   /* not 0: `value` is the head of a record of this size (is_brief) */
     uint32_t replaced;    /* bytes of the row that this one replaces or deletes; 0: unknown */
     struct slice key;
@@ -206,16 +205,9 @@ bool store_key_partition(unsigned bits, uint32_t partition, uint8_t bounds[16]);
  * says, how it is spelled the format of the whole store. */
 
 #define STORE_RECORD_HEADER 4 /* bytes */
-#define STORE_FORMAT 3        /* of all rows of a store; another one is refused */
-/* A batch with the row STORE_RESIZED_KEY of `sys` gives the store this format for good. The rows
- * are the same, but versions that cannot change a replication factor refuse the store. */
-#define STORE_FORMAT_RESIZED 4
-#define STORE_RESIZED_KEY "resized"
-/* The same for versions without placement=together. The higher format applies. */
-#define STORE_FORMAT_TOGETHER 5
-#define STORE_TOGETHER_KEY "together"
-/* The same for versions without volumes. The first body that is stored in one sets it. */
-#define STORE_FORMAT_VOLUMES 6
+/* The version of all stored data. Increment it whenever an earlier release would misread a store
+ * (docs/internals/storage.md#formats). */
+#define STORE_FORMAT 7
 
 /* store_record_new makes a record with room for a body of `size` bytes, which `body` writes into;
  * store_record_seal makes it valid when they are written. NULL when no memory is left. */

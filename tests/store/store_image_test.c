@@ -112,7 +112,6 @@ static struct store_row large_row(struct large large, uint8_t room[STORE_KEY_SIZ
 {
     struct store_row row = {.family = STORE_OBJ,
                             .is_delete = large.size == 0,
-                            .may_use_volume = true,
                             .key = row_key(large.key, ROWS_PER_BATCH, room)};
 
     row.blob =

@@ -46,18 +46,12 @@ static void rocks_put(struct host_rocks *rocks, unsigned family, struct slice ke
                               value.size);
 }
 
-static void rocks_raise_format(struct host_rocks *rocks, uint8_t format)
-{
-    rocks->format = format > rocks->format ? format : rocks->format;
-}
-
 /* Stores the body of a data row in a volume if it is large, and frees the previous one. `row` is
  * changed to describe what RocksDB is to hold, and may get a blob that the caller must drop. */
 static enum status rocks_detach(struct host_rocks *rocks, struct store_row *row)
 {
     struct slice body = SLICE_NONE;
-    struct blob *head = !row->is_delete && row->value.size >= STORE_BODY_MIN &&
-                                (row->may_use_volume || rocks->format >= STORE_FORMAT_VOLUMES)
+    struct blob *head = !row->is_delete && row->value.size >= STORE_BODY_MIN
                             ? store_record_split(row->key, row->value, &body)
                             : NULL;
     struct host_extent extent;
@@ -71,7 +65,6 @@ static enum status rocks_detach(struct host_rocks *rocks, struct store_row *row)
         row->blob = host_stub_new(row->value, body, extent, blob_slice(head));
         ensure(row->blob);
         row->value = blob_slice(row->blob);
-        rocks_raise_format(rocks, STORE_FORMAT_VOLUMES);
     }
     blob_drop(&head);
     return status;
@@ -97,10 +90,6 @@ enum status host_rocks_add(struct host_rocks *rocks, struct store_row row)
     row.blob = NULL;
     if (row.family == STORE_OBJ)
         status = rocks_detach(rocks, &row);
-    if (row.family == STORE_SYS && slice_equal(row.key, slice_text(STORE_TOGETHER_KEY)))
-        rocks_raise_format(rocks, STORE_FORMAT_TOGETHER);
-    if (row.family == STORE_SYS && slice_equal(row.key, slice_text(STORE_RESIZED_KEY)))
-        rocks_raise_format(rocks, STORE_FORMAT_RESIZED);
     host_rocks_put(rocks, &row);
     blob_drop(&row.blob);
     return status;
@@ -135,7 +124,7 @@ static enum status host_rocks_seal(struct host_rocks *rocks)
 
     host_rocks_reclaim_save(rocks);
     bytes_store_u64(seal, rocks->mark.commit + 1);
-    seal[SEAL_SIZE - 1] = rocks->format ? rocks->format : STORE_FORMAT;
+    seal[SEAL_SIZE - 1] = STORE_FORMAT;
     rocks_put(rocks, FAMILY_DEFAULT, slice_text(SEAL_KEY), slice_of(seal, sizeof seal));
     return host_ledger_prepare(rocks);
 }

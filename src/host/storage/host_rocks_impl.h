@@ -71,7 +71,6 @@ struct host_rocks {
     char directory[HOST_PATH_SIZE]; /* the data directory */
     char database[HOST_PATH_SIZE];  /* its db */
     unsigned batch_kept;            /* small batches left before the memory of a large one goes */
-    uint8_t format;                 /* in the seal; 0 means STORE_FORMAT */
     bool has_lost_commits;          /* the last open found that committed rows are missing */
     bool may_trim_log;              /* SYNCED covers the log that the last open found */
     struct host_reclaim reclaim;

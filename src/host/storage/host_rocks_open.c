@@ -261,8 +261,7 @@ static enum status host_rocks_read_seal(struct host_rocks *rocks, uint64_t *comm
     if (status != STATUS_OK)
         return status;
     format = pin.value.size == SEAL_SIZE ? pin.value.data[SEAL_SIZE - 1] : 0;
-    if (format >= STORE_FORMAT && format <= STORE_FORMAT_VOLUMES) {
-        rocks->format = format > rocks->format ? (uint8_t)format : rocks->format;
+    if (format >= 3 && format <= STORE_FORMAT) {
         *commit = bytes_load_u64(pin.value.data);
     } else {
         status = pin.value.size == SEAL_SIZE || pin.value.size + 1 == SEAL_SIZE ? STATUS_UNSUPPORTED

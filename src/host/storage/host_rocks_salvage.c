@@ -65,7 +65,6 @@ static void salvage_row(struct salvage *salvage, unsigned family, struct slice k
     struct host_stub stub;
 
     if (host_stub_decode(value, &stub)) {
-        salvage->rocks->format = STORE_FORMAT_VOLUMES;
         record = host_stub_load(salvage->directory, &stub);
         salvage->is_failed |= !record;
         value = blob_slice(record);

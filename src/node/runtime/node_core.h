@@ -93,7 +93,7 @@ void node_ack(struct node *node, uint64_t to, uint64_t request);
 
 /* Records that a peer at this address has another PEER_PROTOCOL, or has completed a handshake. */
 void node_release_refuse(struct node *node, const struct address *from);
-void node_release_accept(struct node *node, const struct address *from);
+void node_release_accept(struct node *node, struct node_peer *peer, const struct address *from);
 /* Returns whether a member was recently seen running another release. */
 bool node_release_differs(const struct node *node, uint64_t id8);
 /* Returns the name of a peer that is being refused, or an empty label. */

@@ -237,7 +237,7 @@ static enum status link_ready(struct node *node, struct node_link *link)
     if (!link->is_bulk && link_is_better(link, peer->link) && !link_adopt(link, peer))
         return STATUS_OVERLOAD;
     heap_set(&node->timers, &link->timer.in_timers, node->now + LINK_IDLE_US);
-    node_release_accept(node, &link->address);
+    node_release_accept(node, peer, &link->address);
     node_trace(node, TRACE_LINK_OPENED, link->id, id8, 0);
     node_call_hooks(linked, node, link); /* ahead of the queued requests */
     node_send_queued(node, link, link);

@@ -55,10 +55,11 @@ void node_release_refuse(struct node *node, const struct address *from)
     node_trace(node, TRACE_OTHER_RELEASE, 0, 0, 0);
 }
 
-void node_release_accept(struct node *node, const struct address *from)
+void node_release_accept(struct node *node, struct node_peer *peer, const struct address *from)
 {
-    if (release_is_same_host(from, &node->state.net->release.from))
+    if (peer->refused_until > 0 || release_is_same_host(from, &node->state.net->release.from))
         node->state.net->release.warn_until = 0;
+    peer->refused_until = 0;
 }
 
 bool node_release_differs(const struct node *node, uint64_t id8)

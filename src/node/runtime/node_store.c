@@ -242,7 +242,6 @@ enum status node_write_row(struct node *node, struct node_task *task, struct sli
     write_note(node, write, task, row_key, object);
     effects_hold_blob(node->fx, blob_take(write->row_key));
     write_rows(write, task, row_key, object, out);
-    out->all->may_use_volume = true;
     node_journal_write(node, write, row_key);
     return STATUS_OK;
 }

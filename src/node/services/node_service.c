@@ -48,36 +48,36 @@ static const void *service_at(const struct node *node, uint32_t index)
     return index < catalog_all(node->catalog) ? catalog_any(node->catalog, index) : NULL;
 }
 
-static struct message service_encode(struct node *node, const void *entry, struct writer *name)
+static void service_encode(struct node *node, const void *entry, struct writer *name,
+                           struct writer *body)
 {
     const struct catalog_instance *instance = entry;
+    const struct message message = {.kind = MESSAGE_SERVICE,
+                                    .service = node_service_message(instance)};
 
     (void)node;
     write_u64(name, instance->home);
     write_slice(name, instance->id);
-    return (struct message){.kind = MESSAGE_SERVICE, .service = node_service_message(instance)};
-}
-
-static bool service_store(struct node *node, const struct message_service *entry, uint64_t task)
-{
-    return node_replicated_changed(node, SUBSYSTEM_SERVICES,
-                                   catalog_find(node->catalog, entry->home, entry->id), task);
+    ensure(wire_stream_encode(body, &message) == STATUS_OK);
 }
 
 /* --- what is told */
 
 /* Sends a change to the members of this cell. A shared entry also goes to one contact in each
  * subtree of cells from bit `from` on, which passes it on in the same way. */
-static void service_spread(struct node *node, const struct message *message, unsigned from)
+static void service_spread(struct node *node, const struct catalog_instance *instance,
+                           unsigned from)
 {
-    node_send_all(node, message);
+    const struct message message = node_replicated_message(node, SUBSYSTEM_SERVICES, instance);
+
+    node_send_all(node, &message);
     for (unsigned bucket = from;
-         bucket < node_cell_view(node) && catalog_is_shared(node->catalog, message->service.home);
+         bucket < node_cell_view(node) && catalog_is_shared(node->catalog, instance->home);
          bucket++) {
         uint64_t contact = node_cell_contact(node, bucket);
 
         if (contact)
-            (void)node_send_plain(node, contact, message);
+            (void)node_send_plain(node, contact, &message);
     }
 }
 
@@ -111,7 +111,6 @@ static enum status node_services_change(struct node *node, struct message_servic
 {
     const struct catalog_instance *known = catalog_find(node->catalog, told->home, told->id);
     struct slice id = effects_copy(node->fx, told->id); /* what is told may be of `known` */
-    struct message message = {.kind = MESSAGE_SERVICE};
     uint64_t now = node_services_stamp(node, service_floor(node, known));
     enum status status;
 
@@ -125,9 +124,10 @@ static enum status node_services_change(struct node *node, struct message_servic
     if (status != STATUS_OK)
         return status;
     node_services_wake(node);
-    message.service = node_service_message(catalog_find(node->catalog, told->home, id));
-    service_spread(node, &message, 0);
-    return service_store(node, &message.service, task) ? STATUS_OK : STATUS_OVERLOAD;
+    known = catalog_find(node->catalog, told->home, id);
+    service_spread(node, known, 0);
+    return node_replicated_changed(node, SUBSYSTEM_SERVICES, known, task) ? STATUS_OK
+                                                                          : STATUS_OVERLOAD;
 }
 
 /* Whoever was away for long brings back what was forgotten meanwhile. All take it, for its home may
@@ -140,11 +140,14 @@ static bool service_is_ghost(const struct node *node, const struct message_servi
            !catalog_find(node->catalog, told->home, told->id);
 }
 
-static void service_merge(struct node *node, uint64_t peer, const struct message *message)
+static void service_merge(struct node *node, uint64_t peer, struct slice body)
 {
-    const struct message_service *told = &message->service;
-    struct message_service news = *told;
+    struct message message;
+    struct message_service *told = &message.service;
+    const struct catalog_instance *known;
 
+    if (wire_stream_decode(MESSAGE_SERVICE, body, &message) != STATUS_OK)
+        return;
     if (peer == 0) {
         node->state.services->is_restored = true;
         if (catalog_restore(node->catalog, told) == STATUS_OK)
@@ -156,20 +159,19 @@ static void service_merge(struct node *node, uint64_t peer, const struct message
         return;
     node_observe(node, told->stamp > told->marked ? told->stamp : told->marked);
     if (service_is_ghost(node, told)) {
-        news.flags = SERVICE_GONE;
-        news.stamp = SERVICE_NOW;
-        (void)node_services_change(node, &news, 0);
+        told->flags = SERVICE_GONE;
+        told->stamp = SERVICE_NOW;
+        (void)node_services_change(node, told, 0);
         return;
     }
     if (catalog_take(node->catalog, told) != STATUS_OK)
         return;
     node_services_wake(node);
-    news = node_service_message(catalog_find(node->catalog, told->home, told->id));
-    (void)service_store(node, &news, 0);
+    known = catalog_find(node->catalog, told->home, told->id);
+    (void)node_replicated_changed(node, SUBSYSTEM_SERVICES, known, 0);
     if (node_is_other_cell(node, peer))
-        service_spread(node, &(struct message){.kind = MESSAGE_SERVICE, .service = news},
-                       id8_prefix(peer, node->self) + 1);
-    if (news.flags & SERVICE_GONE && news.stamp <= catalog_marked(node->catalog))
+        service_spread(node, known, id8_prefix(peer, node->self) + 1);
+    if (known->flags & SERVICE_GONE && known->stamp <= catalog_marked(node->catalog))
         catalog_forget(node->catalog, node_service_dropped, node);
 }
 
@@ -177,22 +179,22 @@ static void service_merge(struct node *node, uint64_t peer, const struct message
 static void services_forget(struct node *node, uint64_t stamp)
 {
     uint8_t record[CATALOG_MARK_SIZE];
-    struct message message = {.kind = MESSAGE_SERVICE, .service = catalog_mark(stamp, record)};
+    const struct message_service mark = catalog_mark(stamp, record);
+    const struct catalog_instance *known;
 
-    if (stamp <= catalog_marked(node->catalog) ||
-        catalog_take(node->catalog, &message.service) != STATUS_OK)
+    if (stamp <= catalog_marked(node->catalog) || catalog_take(node->catalog, &mark) != STATUS_OK)
         return;
-    service_spread(node, &message, 0);
-    (void)service_store(node, &message.service, 0);
+    known = catalog_find(node->catalog, mark.home, mark.id);
+    service_spread(node, known, 0);
+    (void)node_replicated_changed(node, SUBSYSTEM_SERVICES, known, 0);
     catalog_forget(node->catalog, node_service_dropped, node);
 }
 
 static void service_send(struct node *node, uint64_t peer, const struct catalog_instance *instance)
 {
-    struct message message = {.kind = MESSAGE_SERVICE, .service = node_service_message(instance)};
+    struct message message = {.kind = MESSAGE_HEALTH};
 
-    (void)node_send_plain(node, peer, &message);
-    message.kind = MESSAGE_HEALTH;
+    node_replicated_send(node, SUBSYSTEM_SERVICES, peer, instance);
     for (unsigned i = 0; catalog_said(instance, i, &message.health); i++)
         (void)node_send_plain(node, peer, &message);
 }
@@ -713,7 +715,6 @@ static const struct replicated_list service_list = {.prefix = "service/",
                                                     .at = service_at,
                                                     .encode = service_encode,
                                                     .merge = service_merge,
-                                                    .kind = MESSAGE_SERVICE,
                                                     .compares_itself = true};
 
 const struct node_subsystem node_services_subsystem = {.state_size = sizeof(struct node_services),

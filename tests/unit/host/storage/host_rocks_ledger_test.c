@@ -18,7 +18,6 @@
 static char directory[SCRATCH_SIZE], detail[HOST_DETAIL_SIZE];
 static struct host_rocks *rocks;
 static struct store store;
-static bool may_use_volume;
 
 static bool reopen(void)
 {
@@ -37,7 +36,6 @@ static void begin(void)
 {
     scratch_make(directory);
     rocks = NULL;
-    may_use_volume = true;
     assert_false(reopen());
 }
 
@@ -57,10 +55,7 @@ static struct slice key_of(uint64_t number)
 /* A size of 0 deletes the row. */
 static void put(unsigned number, uint64_t stamp, uint64_t seed, size_t size)
 {
-    struct store_row row = {.family = STORE_OBJ,
-                            .is_delete = size == 0,
-                            .may_use_volume = may_use_volume,
-                            .key = key_of(number)};
+    struct store_row row = {.family = STORE_OBJ, .is_delete = size == 0, .key = key_of(number)};
 
     row.blob = size ? bodies_record(row.key, stamp, seed, size) : NULL;
     row.value = blob_slice(row.blob);
@@ -362,27 +357,20 @@ TEST(test_the_body_of_a_lost_row_is_freed)
     end();
 }
 
-TEST(test_the_format_stays_until_a_volume_may_be_used)
-{
-    begin();
-    may_use_volume = false;
-    put(1, 1, 1, SIZE);
-    assert_false(reopen());
-    assert_true(rocks->format < STORE_FORMAT_VOLUMES && !has_volumes(1));
-    may_use_volume = true;
-    put(2, 1, 2, SIZE);
-    assert_false(reopen());
-    assert_int_equal(rocks->format, STORE_FORMAT_VOLUMES);
-    assert_true(holds(1, 1, 1) && holds(2, 1, 2));
-    end();
-}
-
 TEST(test_a_damaged_value_in_a_blob_file_affects_only_its_row)
 {
     begin();
-    may_use_volume = false;
-    for (unsigned i = 0; i < 5; i++)
-        put(i, 1, i, SIZE);
+    for (unsigned i = 0; i < 5; i++) { /* as a store without volumes holds them */
+        struct slice key = key_of(i);
+        struct blob *record = bodies_record(key, 1, i, SIZE);
+        char *error = NULL;
+
+        rocksdb_put_cf(rocks->db, rocks->settings.write, rocks->families[STORE_OBJ],
+                       (const char *)key.data, key.size, (const char *)blob_slice(record).data,
+                       blob_slice(record).size, &error);
+        assert_null(error);
+        blob_drop(&record);
+    }
     assert_false(reopen()); /* which flushes the log */
     flip_bit(".blob", 2 * SIZE + SIZE / 2);
     assert_false(reopen());

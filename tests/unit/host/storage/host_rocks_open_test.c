@@ -258,46 +258,11 @@ static unsigned seal_format(struct host_rocks *rocks)
     return format;
 }
 
-TEST(test_a_changed_replication_factor_changes_the_format_for_good)
-{
-    struct store_row mark = {.family = STORE_SYS,
-                             .key = slice_text(STORE_RESIZED_KEY),
-                             .value = slice_text("1"),
-                             .may_use_reserve = true};
-    char directory[SCRATCH_SIZE];
-    struct host_rocks *rocks;
-    struct store store;
-    bool is_recovering;
-
-    scratch_make(directory);
-    assert_int_equal(open_in(directory, &rocks, &is_recovering), STATUS_OK);
-    assert_int_equal(put(rocks, "a", "one"), STATUS_OK);
-    assert_int_equal(seal_format(rocks), STORE_FORMAT);
-    store = host_rocks_ports(rocks);
-    assert_int_equal(store.apply(store.context, &mark, 1), STATUS_OK);
-    host_rocks_close(rocks);
-    assert_int_equal(open_in(directory, &rocks, &is_recovering), STATUS_OK);
-    assert_false(is_recovering);
-    assert_int_equal(put(rocks, "a", "two"), STATUS_OK);
-    assert_int_equal(seal_format(rocks), STORE_FORMAT_RESIZED);
-    store = host_rocks_ports(rocks);
-    struct store_row both[] = {mark, mark};
-
-    both[0].key = slice_text(STORE_TOGETHER_KEY);
-    assert_int_equal(store.apply(store.context, both, 2), STATUS_OK);
-    host_rocks_close(rocks);
-    assert_int_equal(open_in(directory, &rocks, &is_recovering), STATUS_OK);
-    assert_int_equal(put(rocks, "a", "three"), STATUS_OK);
-    assert_int_equal(seal_format(rocks), STORE_FORMAT_TOGETHER);
-    host_rocks_close(rocks);
-    scratch_remove(directory);
-}
-
 /* Rows are spelled by the format of the whole store; the first one had no number in its seal. */
 TEST(test_another_format_is_refused)
 {
     static const char seals[][SEAL_SIZE] = {{0, 0, 0, 0, 0, 0, 0, 7},
-                                            {0, 0, 0, 0, 0, 0, 0, 7, STORE_FORMAT_VOLUMES + 1}};
+                                            {0, 0, 0, 0, 0, 0, 0, 7, STORE_FORMAT + 1}};
 
     for (size_t i = 0; i < 2; i++) {
         char directory[SCRATCH_SIZE], detail[HOST_DETAIL_SIZE], *error = NULL;
@@ -307,6 +272,7 @@ TEST(test_another_format_is_refused)
         scratch_make(directory);
         assert_int_equal(open_in(directory, &rocks, &is_recovering), STATUS_OK);
         assert_int_equal(put(rocks, "a", "one"), STATUS_OK);
+        assert_int_equal(seal_format(rocks), STORE_FORMAT);
         rocksdb_put_cf(rocks->db, rocks->settings.write, rocks->families[FAMILY_DEFAULT], SEAL_KEY,
                        sizeof SEAL_KEY - 1, seals[i], 8 + i, &error);
         assert_null(error);
