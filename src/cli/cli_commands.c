@@ -54,7 +54,8 @@ static const struct cli_command commands[] = {
      "gossamer kv import prices.csv --ns shop --key sku --dry-run",
      OPTION(NS) | OPTION(VERIFY) | OPTION(CONNECTIONS) | OPTION(FORMAT) | OPTION(KEY) |
          OPTION(VALUE) | OPTION(HEADER) | OPTION(DELIMITER) | OPTION(ENCODING) | OPTION(REPLACE) |
-         OPTION(DRY_RUN) | OPTION(VERBATIM) | OPTION(NUMBERS) | OPTION(TYPES) | OPTION(ROW_NUMBERS),
+         OPTION(DRY_RUN) | OPTION(VERBATIM) | OPTION(NUMBERS) | OPTION(TYPES) |
+         OPTION(ROW_NUMBERS) | OPTION(FORCE),
      1, 1, cli_kv_import},
     {"export", "NS", "write all keys and values of a namespace as NDJSON or CSV",
      "gossamer export app -o csv >app.csv", 0, 1, 1, cli_export},
@@ -162,8 +163,7 @@ static const struct cli_command commands[] = {
     {"s3 public rm", "BUCKET[/PREFIX]", "make a prefix, or all of a bucket, private again",
      "gossamer s3 public rm media/avatars/", 0, 1, 1, cli_s3_public_remove},
     {"site deploy", "DIR HOST", "publish a folder as a static site at every peer's proxy",
-     "gossamer site deploy ./public www.example.org", OPTIONS_ROUTE | OPTION(RESET_OPTIONS), 2, 2,
-     cli_site_deploy},
+     "gossamer site deploy ./public www.example.org", OPTIONS_ROUTE, 2, 2, cli_site_deploy},
     {"site rollback", "HOST [DEPLOYMENT]", "switch a site to the previous or the given deployment",
      "gossamer site rollback www.example.org", 0, 1, 2, cli_site_rollback},
     {"site ls", "[HOST]", "list the sites, or the deployments of one", "gossamer site ls", 0, 0, 1,
@@ -216,7 +216,7 @@ static const struct cli_command commands[] = {
      "gossamer service add web --port 8080 --http-check /health",
      OPTION(PORT) | OPTION(ADDRESS) | OPTION(ID) | OPTION(TAGS) | OPTION(WEIGHT) |
          OPTION(HTTP_CHECK) | OPTION(TCP_CHECK) | OPTION(GRPC_CHECK) | OPTION(TTL_CHECK) |
-         OPTION(INTERVAL) | OPTION(NO_WAIT),
+         OPTION(INTERVAL) | OPTION(NO_WAIT) | OPTION(RESET_OPTIONS),
      1, 1, cli_service_add},
     {"service remove", "ID[@PEER]", "deregister an instance", "gossamer service remove web-8080", 0,
      1, 1, cli_service_remove},

@@ -96,6 +96,7 @@ enum cli_option {
     OPTION_BACKEND_NAME,
     OPTION_BACKEND_CA,
     OPTION_RESET_OPTIONS,
+    OPTION_UNSET,
     OPTION_REVOKE,
     OPTION_FORMAT,
     OPTION_KEY,
@@ -155,7 +156,8 @@ typedef unsigned __int128 cli_option_set; /* one bit for each option */
 /* The options that `route add` and `site deploy` share. */
 #define OPTIONS_ROUTE                                                                              \
     (OPTION(HTTPS) | OPTION(HTTPS_REDIRECT) | OPTION(NO_HTTPS_REDIRECT) | OPTION(HTTPS_PORT) |     \
-     OPTION(SET_HEADER) | OPTION(BASIC_AUTH) | OPTION(ALLOW) | OPTION(DENY))
+     OPTION(SET_HEADER) | OPTION(BASIC_AUTH) | OPTION(ALLOW) | OPTION(DENY) | OPTION(UNSET) |      \
+     OPTION(RESET_OPTIONS))
 _Static_assert(OPTION_COUNT <= 128, "cli_option_set has one bit for each option");
 
 struct cli;

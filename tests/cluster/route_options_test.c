@@ -192,7 +192,6 @@ TEST(test_requests_are_redirected)
     expect("status s.test / -H 'X-Forwarded-Proto: https' --interface 127.0.0.2", "<200>");
     expect("get old.test '/a?b' -w '%{http_code} %{redirect_url}'", "301 https://new.test/a?b");
     expect("tool route add t.test web --https", "acme.directory is not set");
-    expect("tool route add t.test web --path /a", "also serves plain HTTP");
     expect("tool route add s.test. web", "s.test");
     run("! tool routes | grep -F s.test.");
     expect("tool route add '*.test' web --https", "needs an exact DNS name");
@@ -245,9 +244,6 @@ TEST(test_access_is_restricted_also_for_cached_responses)
            "127.0.0.2 -H \"X-Forwarded-For: $from\"; done",
            "<200><403>");
     expect("routes", "!swordfish");
-    expect("tool route add a.test web; tool route add a.test web --basic-auth a:b; "
-           "tool route add a.test web",
-           "no longer has basic_auth");
     cluster_keeps_secret("swordfish");
 }
 
@@ -255,14 +251,72 @@ TEST(test_limits_apply_and_errors_name_no_instance)
 {
     run("head -c 100000 /dev/zero >fits && head -c 100001 /dev/zero >large && "
         "tool route add l.test web --max-body 100KB && "
-        "tool route add t.test web --response-timeout 100ms");
+        "tool route add u.test web --response-timeout 100ms");
     expect("status l.test / -T fits; status l.test / -T large", "<200><413>");
     expect("status l.test /x -T - <fits; status l.test /x -T - <large", "<200><413>");
-    expect("status t.test /slow; status t.test /", "<504><200>");
+    expect("status u.test /slow; status u.test /", "<504><200>");
     expect("get l.test /broken -w '<%{http_code}>'; status l.test /",
            "did not return a valid response\n<502>");
     setenv("LOG", cluster.peers[1].log, 1);
     run("grep 'invalid response from secret-name' \"$LOG\"");
+}
+
+TEST(test_adding_a_route_again_keeps_its_options)
+{
+    run("tool route add k.test web --basic-auth ann:x --set-header 'X-A: 1' --set-header 'X-B: 1' "
+        "--rate 1000/s --deny 127.0.0.3 && tool route add k.test web --compress && "
+        "tool route add k.test web --set-header 'x-b: 2' --rate 2000/s");
+    expect("status k.test /; status k.test / -u ann:x --interface 127.0.0.3", "<401><403>");
+    expect("headers k.test / -u ann:x | grep ^x- | sort | tr -d '\\r\\n'", "x-a: 1x-b: 2");
+    expect("tool curl /v1/routes/k.test", "\"rate\":\"2000/s\",\"burst\":2000");
+    run("! tool route add k.test web --unset pasword && "
+        "tool route add k.test web --unset basic-auth,rate");
+    expect("status k.test /; status k.test / --interface 127.0.0.3", "<200><403>");
+    run("tool route add k.test --redirect https://new.test --unset compress");
+    expect("status k.test /; status k.test / --interface 127.0.0.3", "<308><403>");
+    run("tool route add k.test web && tool route add k.test web --reset-options");
+    expect("status k.test / --interface 127.0.0.3", "<200>");
+}
+
+TEST(test_all_paths_of_a_host_redirect_to_https)
+{
+    run("tool route add p.test web --path /early && tool route add p.test web --https "
+        "--https-port 8443 && tool route add p.test web --path /late --compress && "
+        "tool route add p.test web --path /plain --no-https-redirect && "
+        "tool route add p.test web --path /plain --compress && "
+        "tool route add '*.q.test' web --https-redirect && tool route add a.q.test web --path /a");
+    expect("status p.test /early; status p.test /plain; status a.q.test /a", "<308><200><308>");
+    expect("headers p.test /late", "location: https://p.test:8443/late\r");
+    run("tool route add p.test web --unset https");
+    expect("status p.test /; status p.test /late", "<200><200>");
+}
+
+TEST(test_a_new_route_opens_a_protected_path_only_on_request)
+{
+    run("tool route add n.test web --basic-auth ann:x && "
+        "tool route add '*.m.test' web --allow 10.0.0.0/8");
+    expect("tool route add n.test web --path /login --rate 9/s", "protects this path");
+    expect("tool route add a.m.test web --compress", "protects this path");
+    expect("tool curl /v1/routes/x -X PUT --data '{\"host\":\"n.test\",\"path\":\"/login\","
+           "\"service\":\"web\"}'",
+           "protects this path");
+    expect("status n.test /login; status a.m.test /", "<401><403>");
+    run("tool route add n.test web --path /open --unset basic-auth && "
+        "tool route add n.test web --path /open --compress && "
+        "tool route add n.test web --path /open/more");
+    expect("status n.test /open; status n.test /open/more", "<200><200>");
+}
+
+TEST(test_adding_an_instance_again_keeps_its_options)
+{
+    run("tool service add kept --port $BACKEND --tags a --http-check /one --interval 7s --no-wait "
+        "&& tool service add kept --port $BACKEND --weight 3 --ttl-check 9s --no-wait && "
+        "tool service add kept --port $BACKEND --http-check /two --no-wait");
+    expect("tool services kept -o json | grep -oE '.(weight|tags|target|interval_ms).:[^,]*' | "
+           "tr -d '\"' | tr '\\n' ' '",
+           "weight:3 tags:[a] target:/two interval_ms:7000 target: interval_ms:9000 ");
+    run("tool service add kept --port $BACKEND --reset-options");
+    expect("tool services kept -o json", "\"checks\":[]");
 }
 
 TEST(test_a_site_keeps_its_options)
@@ -276,7 +330,10 @@ TEST(test_a_site_keeps_its_options)
         "tool route rm site-w.test && tool site rollback w.test $id");
     expect("status w.test /; get w.test / -u ann:x", "<401>one");
     expect("headers w.test / -u ann:x", "x-a: 1\r");
-    run("tool site deploy site w.test --reset-options");
+    run("tool site deploy site w.test --set-header 'X-B: 2' --unset basic-auth");
+    expect("headers w.test / | grep ^x-[ab] | sort | tr -d '\\r\\n'", "x-a: 1x-b: 2");
+    run("tool site deploy site w.test --basic-auth ann:x && "
+        "tool site deploy site w.test --reset-options");
     expect("get w.test /", "two");
 }
 

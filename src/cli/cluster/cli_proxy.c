@@ -1,5 +1,5 @@
 /* cli_proxy.c: routes of the proxy. One that is added is called like its host and path, so that
- * adding it again replaces it, and gets a number behind that when another one has the name. */
+ * adding it again changes it, and gets a number behind that when another one has the name. */
 #include "cli_room.h"
 
 #include <ctype.h>
@@ -130,73 +130,14 @@ static void route_id_own(const struct cli *cli, const json_t *routes, char id[30
         (void)snprintf(id + size, 300 - size, "-%u", i);
 }
 
-/* What the options say. Numbers that are none are for the peer to refuse: it says what they have to
- * be. */
+/* Returns the fields for the arguments, or NULL if they are not UTF-8. */
 static json_t *route_body(const struct cli *cli)
 {
-    static const struct {
-        enum cli_option option;
-        const char *name;
-        bool is_number;
-    } fields[] = {{OPTION_PATH, "path", false},
-                  {OPTION_POLICY, "policy", false},
-                  {OPTION_KEY, "key", false},
-                  {OPTION_READS, "reads", false},
-                  {OPTION_WRITES, "writes", false},
-                  {OPTION_RATE, "rate", false},
-                  {OPTION_MAX_REQUESTS, "max_requests", true},
-                  {OPTION_BURST, "burst", true},
-                  {OPTION_CACHE, "cache_bytes", true},
-                  {OPTION_TCP, "tcp", true},
-                  {OPTION_PROXY_PROTOCOL, "proxy_protocol", true}};
-    const char *service = cli->arguments[cli->argument_count - 1];
-    json_t *body =
-        cli->argument_count > 1
-            ? json_pack("{s:s,s:s}", "host", cli->arguments[0], "service", service)
-            : json_pack("{s:s}", cli->options[OPTION_REDIRECT] ? "host" : "service", service);
+    const char *last = cli->arguments[cli->argument_count - 1];
 
-    if (body)
-        (void)json_object_set_new(body, "sticky", json_boolean(cli->options[OPTION_STICKY]));
-    if (body && cli->options[OPTION_HEDGE])
-        (void)json_object_set_new(body, "hedge", json_true());
-    for (unsigned i = 0; body && i < sizeof(fields) / sizeof(fields[0]); i++) {
-        const char *said = cli->options[fields[i].option];
-        unsigned long number;
-
-        if (said)
-            (void)json_object_set_new(body, fields[i].name,
-                                      fields[i].is_number && cli_size(said, &number)
-                                          ? json_integer((json_int_t)number)
-                                          : json_string(said));
-    }
-    return body;
-}
-
-/* Says what a route had before it was replaced, and has no longer. */
-static void route_warn_lost(const json_t *before, const json_t *now)
-{
-    static const char *const names[] = {"policy", "key",          "reads",       "writes",
-                                        "rate",   "max_requests", "cache_bytes", "proxy_protocol"};
-    const char *field, *last = "";
-
-    for (unsigned i = 0; (field = cli_route_option_field(i)); last = field, i++)
-        if (json_object_get(before, field) && !json_is_false(json_object_get(before, field)) &&
-            !json_object_get(now, field) && strcmp(field, last) != 0 &&
-            !(strcmp(field, "https_redirect") == 0 && json_object_get(now, "https")))
-            fprintf(stderr, "warning: the route no longer has %s\n", field);
-    for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-        if (json_object_get(before, names[i]) && !json_object_get(now, names[i]) &&
-            !cli_has_text(before, names[i], "least_conn"))
-            fprintf(stderr, "warning: the route no longer has %s %s\n", names[i],
-                    CLI_TEXT(before, names[i]));
-    if (cli_is_true(before, "sticky") && !cli_is_true(now, "sticky"))
-        fprintf(stderr, "warning: the route is no longer sticky\n");
-    if (json_object_get(before, "service") && !json_object_get(before, "redirect") &&
-        json_object_get(now, "redirect"))
-        fprintf(stderr, "warning: the redirect has replaced the route to %s\n",
-                CLI_TEXT(before, "service"));
-    if (json_object_get(before, "hedge") && !json_object_get(now, "hedge"))
-        fprintf(stderr, "warning: the route no longer hedges requests\n");
+    return cli->argument_count > 1
+               ? json_pack("{s:s,s:s}", "host", cli->arguments[0], "service", last)
+               : json_pack("{s:s}", cli->options[OPTION_REDIRECT] ? "host" : "service", last);
 }
 
 /* Whether `proxy.tcp_ports` of the peer that was asked, "5432" and "20000-20099", names a port. */
@@ -273,31 +214,8 @@ void cli_route_warn_https(const struct cli *cli, const char *host)
               stderr);
 }
 
-/* The redirect to HTTPS is an option of each route, not of the host. */
-static void route_warn_plain(const struct cli *cli, const json_t *routes, const char *id)
-{
-    const char *const *flags = cli->options;
-    const json_t *route;
-    size_t at;
-
-    if (flags[OPTION_TCP] || flags[OPTION_HTTPS] || flags[OPTION_HTTPS_REDIRECT] ||
-        flags[OPTION_NO_HTTPS_REDIRECT])
-        return;
-    json_array_foreach (routes, at, route) {
-        const char *host = cli_string(route, "host");
-
-        if (cli_is_true(route, "https_redirect") && host &&
-            strcasecmp(host, cli->arguments[0]) == 0 && route != route_named(routes, id)) {
-            fputs("warning: unlike another route of this host, this one also serves plain HTTP; "
-                  "add --https\n",
-                  stderr);
-            return;
-        }
-    }
-}
-
 /* Says what is taken and yet does nothing. */
-static void route_warn(const struct cli *cli)
+static void route_warn(const struct cli *cli, const json_t *before)
 {
     const char *service = cli->arguments[cli->argument_count - 1];
     const char *path = cli->options[OPTION_PATH], *policy = cli->options[OPTION_POLICY];
@@ -309,7 +227,8 @@ static void route_warn(const struct cli *cli)
     if (path && strchr(path, '*'))
         fprintf(stderr,
                 "warning: * in a path is not a wildcard; `--path /api` already matches /api/x\n");
-    if (cli->options[OPTION_KEY] && (!policy || strcmp(policy, "key") != 0))
+    if (cli->options[OPTION_KEY] &&
+        strcmp(policy ? policy : CLI_TEXT(before, "policy"), "key") != 0)
         fprintf(stderr, "warning: --key has no effect without `--policy key`\n");
     if (cli->options[OPTION_REDIRECT] || strcmp(service, S3_SERVICE) == 0 ||
         cli_service_path(service, url) != CLI_DONE ||
@@ -346,12 +265,14 @@ int cli_route_add(struct cli *cli)
     char path[CLI_URL_MAX], made[300] = "", done[400];
     struct slice id = route_id(cli, made);
     json_auto_t *known = NULL, *body = NULL;
+    struct cli_request request = {.method = cli->options[OPTION_RESET_OPTIONS] ? "PUT" : "PATCH",
+                                  .path = path};
     const json_t *routes;
     int code = route_check_arguments(cli);
 
     if (code != CLI_DONE)
         return code;
-    body = route_body(cli);
+    request.json = body = route_body(cli);
     code = body ? cli_route_options(cli, cli->options[OPTION_TCP] ? "" : cli->arguments[0], body)
                 : CLI_DONE;
     if (code != CLI_DONE)
@@ -372,12 +293,9 @@ int cli_route_add(struct cli *cli)
                    (int)id.size, (const char *)id.data,
                    cli->options[OPTION_TCP] ? " that has the port in proxy.tcp_ports" : "");
     if (code == CLI_DONE)
-        code = cli_change(cli, &(struct cli_request){.method = "PUT", .path = path, .json = body},
-                          done);
+        code = cli_change(cli, &request, done);
     if (code == CLI_DONE) {
-        route_warn_lost(route_named(routes, (const char *)id.data), body);
-        route_warn_plain(cli, routes, (const char *)id.data);
-        route_warn(cli);
+        route_warn(cli, route_named(routes, (const char *)id.data));
         route_warn_port(cli);
     }
     return code;

@@ -38,12 +38,25 @@ static const struct route_flag {
     {"backend_tls", OPTION_BACKEND_TLS, FLAG_TRUE},
     {"backend_name", OPTION_BACKEND_NAME, FLAG_TEXT},
     {"backend_ca", OPTION_BACKEND_CA, FLAG_FILE},
+    {"sticky", OPTION_STICKY, FLAG_TRUE}, /* from here on, `routes` has a column for each */
+    {"hedge", OPTION_HEDGE, FLAG_TRUE},
+    {"path", OPTION_PATH, FLAG_TEXT},
+    {"policy", OPTION_POLICY, FLAG_TEXT},
+    {"key", OPTION_KEY, FLAG_TEXT},
+    {"reads", OPTION_READS, FLAG_TEXT},
+    {"writes", OPTION_WRITES, FLAG_TEXT},
+    {"rate", OPTION_RATE, FLAG_TEXT},
+    {"max_requests", OPTION_MAX_REQUESTS, FLAG_SIZE},
+    {"burst", OPTION_BURST, FLAG_SIZE},
+    {"cache_bytes", OPTION_CACHE, FLAG_SIZE},
+    {"tcp", OPTION_TCP, FLAG_SIZE},
+    {"proxy_protocol", OPTION_PROXY_PROTOCOL, FLAG_SIZE},
 };
 #define ROUTE_FLAGS (sizeof(route_flags) / sizeof(route_flags[0]))
 
 const char *cli_route_option_field(unsigned index)
 {
-    return index < ROUTE_FLAGS ? route_flags[index].field : NULL;
+    return route_flags[index].option != OPTION_STICKY ? route_flags[index].field : NULL;
 }
 
 /* --- repeatable flags. Each function adds one value to an object or array. */
@@ -219,6 +232,25 @@ static int flag_read(const struct cli *cli, const struct route_flag *flag, json_
     return CLI_DONE;
 }
 
+/* Sets the fields that --unset names to null. It accepts the names of options and of fields. */
+static int flag_unset(json_t *route, const char *text)
+{
+    for (struct slice list = slice_text(text); list.data;) {
+        struct slice name = text_split(&list, ',');
+        const struct route_flag *flag = route_flags;
+
+        while (flag < route_flags + ROUTE_FLAGS && !slice_equal(name, slice_text(flag->field)) &&
+               !slice_equal(name, slice_text(cli_options[flag->option].name)))
+            flag++;
+        if (flag == route_flags + ROUTE_FLAGS || json_object_get(route, flag->field))
+            return cli_fail(CLI_USAGE,
+                            "name an option that you do not set, as in `--unset basic-auth`",
+                            "cannot unset \"%.*s\"", (int)name.size, (const char *)name.data);
+        (void)json_object_set_new(route, flag->field, json_null());
+    }
+    return CLI_DONE;
+}
+
 int cli_route_options(const struct cli *cli, const char *host, json_t *route)
 {
     if (cli->options[OPTION_HTTPS] && !route_is_dns_name(slice_text(host)))
@@ -241,5 +273,8 @@ int cli_route_options(const struct cli *cli, const char *host, json_t *route)
         if (code != CLI_DONE)
             return code;
     }
+    array_each (const struct cli_given, given, cli->given, cli->given_count)
+        if (given->option == OPTION_UNSET && flag_unset(route, given->value) != CLI_DONE)
+            return CLI_USAGE;
     return CLI_DONE;
 }

@@ -517,7 +517,8 @@ int cli_service_add(struct cli *cli)
     char path[CLI_URL_MAX], made[300], done[400];
     int code = cli_service_path(cli->arguments[0], path);
     json_auto_t *added = NULL, *body = json_object();
-    const struct cli_request request = {.method = "PUT", .path = path, .json = body};
+    const struct cli_request request = {
+        .method = cli->options[OPTION_RESET_OPTIONS] ? "PUT" : "PATCH", .path = path, .json = body};
 
     (void)snprintf(made, sizeof(made), "%s%s%s", cli->arguments[0], port ? "-" : "",
                    port ? port : "");
@@ -529,8 +530,12 @@ int cli_service_add(struct cli *cli)
     service_option(cli, body, OPTION_PORT, "port");
     service_option(cli, body, OPTION_ADDRESS, "address");
     service_option(cli, body, OPTION_WEIGHT, "weight");
-    (void)json_object_set_new(body, "tags", cli_comma_list(cli->options[OPTION_TAGS]));
+    if (cli->options[OPTION_TAGS])
+        (void)json_object_set_new(body, "tags", cli_comma_list(cli->options[OPTION_TAGS]));
     (void)json_object_set_new(body, "checks", service_checks(cli));
+    if (code == CLI_DONE && cli->options[OPTION_INTERVAL] &&
+        json_array_size(json_object_get(body, "checks")) == 0)
+        code = cli_fail(CLI_USAGE, NULL, "--interval needs the check that it applies to");
     if (code == CLI_DONE && (!body || !service_is_text(cli)))
         code = cli_fail(CLI_USAGE, NULL, "tags, addresses and checks must be valid UTF-8");
     (void)snprintf(done, sizeof(done), "%s is registered with this peer; see `gossamer services`",

@@ -126,15 +126,27 @@ int cli_site_route_delete(struct site *site)
                        : route_delete_unknown(site);
 }
 
-/* Applies the options of `site deploy` to a route. Returns false without memory. */
+/* Applies the options of `site deploy` to a route, as a PATCH would. Returns false without memory.
+ */
 static bool route_apply_options(const struct site *site, json_t *route)
 {
     const char *const *flags = site->client.cli->options;
+    json_t *headers = json_object_get(site->options, "response_headers"), *value, *given;
+    json_auto_t *kept = NULL;
+    const char *name, *other;
 
     for (unsigned i = 0; flags[OPTION_RESET_OPTIONS] && cli_route_option_field(i); i++)
         (void)json_object_del(route, cli_route_option_field(i));
-    if (flags[OPTION_NO_HTTPS_REDIRECT])
+    if (json_is_null(json_object_get(site->options, "https")))
+        (void)json_object_del(route, "https_redirect");
+    if (flags[OPTION_NO_HTTPS_REDIRECT] || json_is_null(json_object_get(site->options, "https")))
         (void)json_object_del(route, "https_port");
+    kept = json_copy(json_object_get(route, "response_headers"));
+    json_object_foreach (json_object_get(route, "response_headers"), name, value)
+        json_object_foreach (headers, other, given)
+            if (strcasecmp(name, other) == 0)
+                (void)json_object_del(kept, name);
+    (void)json_object_update_missing(headers, kept);
     return !site->options || json_object_update(route, site->options) == 0;
 }
 

@@ -7,10 +7,10 @@
 #include <string.h>
 
 static const char *const services_good[] = {
-    ("PUT /v1/services/web/web-80 {\"port\":80,\"tags\":[\"a\",\"b\"],\"checks\":[{\"http\":"
+    ("PATCH /v1/services/web/web-80 {\"port\":80,\"tags\":[\"a\",\"b\"],\"checks\":[{\"http\":"
      "\"/health\",\"interval\":\"5s\"},{\"tcp\":true,\"interval\":\"5s\"},{\"ttl\":\"9s\"}]}"),
-    "PUT /v1/services/slow/slow-80 {\"port\":80,\"tags\":[],\"checks\":[{\"tcp\":true}]}",
-    "PUT /v1/services/web/one {\"port\":80,\"tags\":[],\"checks\":[]}",
+    "PATCH /v1/services/slow/slow-80 {\"port\":80,\"checks\":[{\"tcp\":true}]}",
+    "PATCH /v1/services/web/one {\"port\":80,\"checks\":[]}",
     "POST /v1/services/web/web-80/drain?wait=5000ms ",
     "POST /v1/services/web/web-80/drain ",
     "DELETE /v1/services/web/web-80/drain ",
@@ -26,16 +26,14 @@ static const char *const services_good[] = {
     "POST /v1/services/shop/master/maintenance ",
     "DELETE /v1/services/web/d?peer=peer-1 ",
     "DELETE /v1/services/api/d?peer=peer-2 ",
-    "PUT /v1/routes/shop.example-api {\"host\":\"shop.example\",\"service\":\"shop\","
+    "PATCH /v1/routes/shop.example-api {\"host\":\"shop.example\",\"service\":\"shop\","
     "\"sticky\":true,\"path\":\"/api/\",\"policy\":\"latency\"}",
-    "PUT /v1/routes/any {\"host\":\"*\",\"service\":\"shop\",\"sticky\":false}",
-    "PUT /v1/routes/tcp-5432 {\"service\":\"postgres\",\"sticky\":false,\"tcp\":5432}",
-    "PUT /v1/routes/tcp-5431 {\"service\":\"postgres\",\"sticky\":false,\"tcp\":5431}",
-    "PUT /v1/routes/a-b {\"host\":\"A\",\"service\":\"a\",\"sticky\":false,\"path\":\"/b\"}",
-    "PUT /v1/routes/a-b {\"host\":\"A\",\"sticky\":false,\"path\":\"/b\",\"redirect\":\"/b/\"}",
-    "PUT /v1/routes/a-b-2 {\"host\":\"a-b\",\"service\":\"b\",\"sticky\":false}",
-    "PUT /v1/routes/b-%2A "
-    "{\"host\":\"b\",\"service\":\"b\",\"sticky\":false,\"path\":\"/*\",\"key\":\"X\"}",
+    "PATCH /v1/routes/any {\"host\":\"*\",\"service\":\"shop\"}",
+    "PATCH /v1/routes/tcp-5432 {\"service\":\"postgres\",\"tcp\":5432}",
+    "PATCH /v1/routes/tcp-5431 {\"service\":\"postgres\",\"tcp\":5431}",
+    "PATCH /v1/routes/a-b {\"host\":\"A\",\"service\":\"a\",\"path\":\"/b\"}",
+    "PATCH /v1/routes/a-b-2 {\"host\":\"a-b\",\"service\":\"b\"}",
+    "PATCH /v1/routes/b-%2A {\"host\":\"b\",\"service\":\"b\",\"path\":\"/*\",\"key\":\"X\"}",
     "DELETE /v1/routes/any "};
 
 static inline const char *services_answer(const char *method, const char *path, const char *body)

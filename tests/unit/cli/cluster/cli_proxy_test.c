@@ -54,10 +54,6 @@ TEST(test_a_route_replaces_no_other_one)
 
     tool(&told, "route", "add", "A", "a", "--path", "/b", "--addr", stub.addr, NULL);
     assert_has(told.err, "route a-b is active");
-    assert_has(told.err, "warning: the route no longer has key K");
-    tool(&told, "route", "add", "A", "--path", "/b", "--redirect", "/b/", "--addr", stub.addr,
-         NULL);
-    assert_has(told.err, "the redirect has replaced the route to shop");
     tool(&told, "route", "add", "a-b", "b", "--addr", stub.addr, NULL);
     assert_has(told.err, "route a-b-2 is active");
 }
