@@ -271,8 +271,9 @@ struct op_kv {
     struct {
         uint64_t revision;
         enum value_type type;
-        bool replaces; /* it also replaces a newer value */
-    } archived;        /* the value of an UPDATE_RESTORE */
+        bool replaces;   /* it also replaces a newer value */
+        bool is_foreign; /* as in struct op_restore */
+    } archived;          /* the value of an UPDATE_RESTORE */
     struct {
         uint8_t script;   /* enum script_step (txn.h) */
         bool is_drop;     /* it only deletes keys, and writes no transaction record */
@@ -413,6 +414,9 @@ struct op_restore {
     /* If not 0, the rows supersede the present ones. The client draws one random number for the
      * whole restore, from which the actors of the rows are derived (node_replace.c). */
     uint64_t replace_id;
+    /* The rows may be from another cluster. Their timestamps then say nothing about the present
+     * values, so only the rows that are missing are written. */
+    bool is_foreign;
     bool has_hidden_rows; /* a field of a map may have rows of several types, which all stay */
 };
 

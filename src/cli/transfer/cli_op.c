@@ -88,6 +88,8 @@ static int op_restore(const struct cli *cli, const struct op *op, struct cli_exc
     if (op->restore.replace_id)
         snprintf(path, sizeof(path), "/v1/restore?timeout=30s&replace=%016llx",
                  (unsigned long long)op->restore.replace_id);
+    else if (!op->restore.is_foreign)
+        snprintf(path, sizeof(path), "/v1/restore?timeout=30s&same_cluster=true");
     code = cli_ask_patiently(cli, &request, &exchange->reply);
     exchange->json = cli_reply_parse(&exchange->reply);
     exchange->result.restore.row_count = (uint32_t)cli_integer(exchange->json, "rows");

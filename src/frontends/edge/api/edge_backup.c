@@ -223,13 +223,15 @@ void edge_backup_reply(struct edge_answer *answer, const struct result *result)
 enum edge_verdict edge_restore_page(struct edge_call *call)
 {
     struct slice text;
+    bool is_own;
 
-    if (!edge_query_timeout(call))
+    if (!edge_query_timeout(call) || !edge_query_bool(call, "same_cluster", &is_own))
         return VERDICT_FAULT;
     if (edge_query_get(call, "replace", &text) &&
         !edge_backup_number(text, &call->op->restore.replace_id))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "the parameter `replace` must be 16 hex digits and not zero");
+    call->op->restore.is_foreign = !is_own && !call->op->restore.replace_id;
     return VERDICT_OP;
 }
 
