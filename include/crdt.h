@@ -116,6 +116,7 @@ enum status crdt_object_encode(const struct crdt_object *object, struct writer *
 /* --- keys with one order (crdt_order.c), docs/internals/order.md. A row of such a key holds one
  * version and, for as long as somebody else may write the next, a promise. */
 
+#define CRDT_BALLOT_ACTOR UINT64_C(0xFFFFFFFFFFF6)   /* conditional writes of an eventual key */
 #define CRDT_MISDATED_ACTOR UINT64_C(0xFFFFFFFFFFF7) /* seen: see crdt_object_note_misdated */
 #define CRDT_LOSS_ACTOR UINT64_C(0xFFFFFFFFFFF8)     /* seen: see crdt_counter_note_loss */
 #define CRDT_RESTORE_ACTOR UINT64_C(0xFFFFFFFFFFF9)  /* seen: the number of restores */
@@ -161,6 +162,8 @@ struct crdt_order {
 uint64_t crdt_order_version(const struct crdt_object *object);
 uint64_t crdt_order_ballot(uint64_t version);
 uint64_t crdt_order_promised(const struct crdt_object *object);
+/* crdt_object_ballot returns the highest ballot of a conditional write in an eventual key, or 0. */
+uint64_t crdt_object_ballot(const struct crdt_object *object);
 /* crdt_order_latest returns the largest stamp in a row, those of operations among them. */
 uint64_t crdt_order_latest(const struct crdt_object *object);
 /* crdt_order_date records `now` as the date of a new revision if it would otherwise be shown with a

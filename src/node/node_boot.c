@@ -106,7 +106,8 @@ static bool boot_sys_row(struct node *node, const struct store_row *row)
 
     if (store_record_open(STORE_SYS, row->key, row->value, &body) != STATUS_OK) {
         metric_add(&node->metrics, METRIC_STORE_CORRUPT, 1);
-        if (slice_equal(row->key, slice_text(NODE_SYS_PROMISED)))
+        if (slice_equal(row->key, slice_text(NODE_SYS_PROMISED)) ||
+            slice_has_prefix(row->key, slice_text(NODE_SYS_BALLOT)))
             node_lack_all(node); /* nobody knows what we promised */
         return true;
     }

@@ -33,7 +33,12 @@ static void op_begin(struct node *node, struct node_task *task)
 
 static void op_stored(struct node *node, struct node_task *task, enum status status)
 {
-    (task->step == STEP_COMMIT ? node_update_committed : node_local_stored)(node, task, status);
+    if (task->step != STEP_START)
+        (task->step == STEP_COMMIT ? node_update_committed : node_local_stored)(node, task, status);
+    else if (status == STATUS_OK) /* it was the promise of a ballot */
+        node_task_load(node, task);
+    else
+        node_task_fail(node, task, status);
 }
 
 static void op_expired(struct node *node, struct node_task *task)
@@ -118,7 +123,8 @@ const struct task_handlers node_task_handlers[] = {
     [TASK_QUARANTINE] = {MERGE, .answered = node_quarantine_read},
     [TASK_SETTLE] = {.loaded = node_gc_settle_row, .stored = node_replica_stored,
                      .expired = node_task_end},
-    [TASK_GET] = {.loaded = node_replica_show, .expired = node_task_end},
+    [TASK_GET] = {.loaded = node_replica_show, .stored = node_replica_promised,
+                  .expired = node_task_end},
     [TASK_GIVE] = {.loaded = give_loaded, .expired = node_task_end},
     [TASK_HINT] = {.loaded = node_hint_row, .expired = hint_expired},
     [TASK_ROUND] = {.begin = node_strong_resume, .loaded = node_proposer_loaded,

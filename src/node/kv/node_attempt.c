@@ -10,6 +10,25 @@
 
 #define ATTEMPT_VERSION 2u
 
+struct node_attempt node_attempt_of(struct node *node, const struct node_task *task)
+{
+    return (struct node_attempt){
+        .dot = task->coord.dot, .gc = node_gc_number(node, task->hash_prefix), .is_exact = true};
+}
+
+const struct crdt_value *node_attempt_value(const struct node_task *task,
+                                            const struct crdt_object *object)
+{
+    const struct node_attempt *earlier = &task->idempotency.earlier;
+
+    if (!earlier->is_exact || !node_ballot_is_needed(&task->op))
+        return NULL;
+    array_each (const struct crdt_value, value, object->values, object->value_count)
+        if (value->actor == earlier->dot.actor && value->stamp == earlier->dot.stamp)
+            return value;
+    return NULL;
+}
+
 struct slice node_attempt_encode(struct node *node, const struct node_task *task,
                                  const struct node_attempt *attempt)
 {
@@ -89,6 +108,17 @@ static bool attempt_has_lost_root(struct node *node, const struct node_task *tas
             attempt_may_be_collected(node, task));
 }
 
+/* Returns whether a conditional write may have been applied and replaced since its attempt. A
+ * higher ballot discards a failed attempt in the same way, so the row cannot show which it was. */
+static bool attempt_may_be_replaced(struct node *node, const struct node_task *task,
+                                    const struct crdt_object *object)
+{
+    if (object->entry_count == 0)
+        return attempt_may_be_collected(node, task);
+    return !node_attempt_value(task, object) &&
+           crdt_object_stamp_max(object) >= task->idempotency.earlier.dot.stamp;
+}
+
 enum attempt_effect node_attempt_effect(struct node *node, const struct node_task *task,
                                         const struct crdt_object *object)
 {
@@ -99,6 +129,8 @@ enum attempt_effect node_attempt_effect(struct node *node, const struct node_tas
         return ATTEMPT_REPEATABLE;
     if (task->coord.path_size > 0)
         return attempt_has_lost_root(node, task, object) ? ATTEMPT_UNKNOWN : ATTEMPT_REPEATABLE;
+    if (node_ballot_is_needed(&task->op))
+        return attempt_may_be_replaced(node, task, object) ? ATTEMPT_UNKNOWN : ATTEMPT_REPEATABLE;
     is_covered = crdt_object_covers(object, &earlier->dot, 1);
     /* The reply to a sequenced write depends on the state that it found. */
     if (is_covered && earlier->is_exact && !node_is_sequenced(node, &task->op))

@@ -29,6 +29,8 @@ void node_coord_begin(struct node *node, struct node_task *task)
 {
     bool needs_log = node_op_needs_log(node, &task->op);
 
+    if (node_ballot_is_needed(&task->op))
+        node_ballot_reset(task);
     if (node_clock_holds(node, task) || node_idempotency_holds(node, task))
         return;
     task->idempotency.has_default_ttl |= task->op.kind == OP_PUT && task->op.kv.ttl_ms == 0;
@@ -139,7 +141,7 @@ static enum status coord_change(struct node *node, struct node_task *task,
 {
     uint64_t data = node_has_quotas(node) ? node_quota_data(object) : 0;
     uint64_t before = node->history.on_count > 0 ? crdt_object_time(object) : 0;
-    enum status status = node_coord_apply(node, task, object);
+    enum status status = node_ballot_apply(node, task, object);
 
     if (status == STATUS_OK && node->history.on_count > 0)
         status = node_history_date(node, task->op.ns, object, before);
@@ -242,6 +244,9 @@ static bool coord_resumes(struct node *node, struct node_task *task,
 {
     enum attempt_effect effect = node_attempt_effect(node, task, object);
 
+    /* The earlier attempt may still surface, so a false condition must not report "not stored". */
+    task->coord.was_sent |=
+        task->idempotency.earlier.dot.stamp != 0 && node_ballot_is_needed(&task->op);
     if (effect == ATTEMPT_APPLIED) {
         task->coord.dot = task->idempotency.earlier.dot;
         task->coord.is_written = true;
@@ -272,6 +277,19 @@ static bool node_gc_forgets(struct node *node, struct node_task *task,
         node_task_pause(node, task);
         return false;
     }
+    return true;
+}
+
+/* Returns true if the write cannot be applied to `object` yet. The task then waits, or has failed.
+ */
+static bool coord_is_held(struct node *node, struct node_task *task, struct crdt_object *object)
+{
+    if (node_update_rechecks_root(node, task))
+        return true;
+    if (!node_clock_may_misjudge(node, object, task->op.consistency))
+        return node_ballot_holds(node, task, object);
+    if (!node_clock_holds(node, task)) /* the clock may have jumped since the task began */
+        node_task_fail(node, task, STATUS_UNREACHABLE);
     return true;
 }
 
@@ -308,13 +326,8 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
     if (status == STATUS_OK && !task->coord.is_written && !coord_resumes(node, task, object))
         return;
     if (status == STATUS_OK && !task->coord.is_written) {
-        if (node_update_rechecks_root(node, task) || node_idempotency_excludes(node, task, object))
+        if (coord_is_held(node, task, object))
             return;
-        if (node_clock_may_misjudge(node, object, task->op.consistency)) {
-            if (!node_clock_holds(node, task)) /* the clock may have jumped since the task began */
-                node_task_fail(node, task, STATUS_UNREACHABLE);
-            return;
-        }
         status = coord_change(node, task, object);
         if (status == STATUS_PRECONDITION && coord_awaits_rival(node, task, object, more))
             return;
@@ -364,6 +377,8 @@ void node_coord_done(struct node *node, struct node_task *task, const struct quo
     struct node_outcome outcome = {0};
 
     ensure(task->step == STEP_READ || task->step == STEP_WRITE);
+    if (node_ballot_retries(node, task, done->status))
+        return;
     /* After a cut the first question to each owner finds that its connection is damaged. */
     if (done->status == STATUS_LAYOUT ||
         (done->status == STATUS_UNREACHABLE && task->step == STEP_READ && task->pauses == 0)) {

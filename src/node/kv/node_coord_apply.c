@@ -135,6 +135,20 @@ static enum status coord_replace(struct node *node, struct node_task *task,
                : status;
 }
 
+/* Completes a conditional write whose earlier attempt has stored `own`. That attempt may not be
+ * chosen, and could still lose to a higher ballot, so the value is written under the present one.
+ */
+static enum status coord_resume(struct node *node, struct node_task *task,
+                                struct crdt_object *object, struct crdt_value own, uint64_t above)
+{
+    const struct crdt_context *context = coord_context_of(node, (struct dot){own.actor, own.stamp});
+
+    task->coord.is_created |= (task->op.condition & CONDITION_ABSENT) != 0;
+    task->coord.expires = own.kind == CRDT_TOMBSTONE ? 0 : own.expires;
+    task->coord.dot = node_actor_dot(node, task, above);
+    return crdt_object_write(object, context, task->coord.dot.actor, task->coord.dot.stamp, &own);
+}
+
 /* Evicts a plain value of an eventual key. The actor has 47 bits, so it is not a reserved one. */
 static enum status coord_evict(const struct node *node, struct node_task *task,
                                struct crdt_object *object)
@@ -166,6 +180,8 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
 
         return own ? coord_copy(node, task, object, own, true) : STATUS_OK;
     }
+    if (node_attempt_value(task, object))
+        return coord_resume(node, task, object, *node_attempt_value(task, object), above);
     task->coord.is_created =
         !crdt_object_winner(seen, &at) || seen->values[at].kind == CRDT_TOMBSTONE;
     if (op->kv.retime && op->kv.once.stamp == 0 && crdt_object_types(seen) == 1u << CRDT_VALUE &&

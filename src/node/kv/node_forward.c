@@ -183,7 +183,7 @@ bool node_forward_is_first(struct node *node, const struct node_task *task,
 {
     uint64_t writer = forward_writer(node, task, owners);
 
-    if (task->kind != TASK_CLIENT || writer == node->self ||
+    if (task->kind != TASK_CLIENT || writer == node->self || task->coord.ballot.row != 0 ||
         (!forward_is_ordered(node, &task->op) && !forward_is_unfit(node, task, node->self)) ||
         (task->coord.is_written && task->op.kv.once.stamp == 0))
         return false;

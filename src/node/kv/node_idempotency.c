@@ -15,18 +15,14 @@
  * being withdrawn for ever or by the record of its result, and by nothing else while its
  * coordinator may still act: a retry meanwhile is told 503, outcome unknown, rather than counted
  * twice. The claim of a failed or restarted coordinator is replaced by a note of its attempt
- * (node_attempt.c), unless the write has a condition or increments a counter.
+ * (node_attempt.c), unless the write increments a counter.
  *
  * A write to a strong key has a name, and Paxos applies each name once. The claim holds the name.
  * If its coordinator seems gone, a retry inherits the name: it replaces the claim with its own, and
  * looks again. So every coordinator that executes has a claim at a quorum and has seen no other
  * name. Timeouts and the failure detector therefore affect only progress.
  *
- * A write with CONDITION_EXCLUSIVE uses the same claims as a mutex of its key. The row has an empty
- * op16 and never holds a result. The coordinator claims it only when the condition holds, reads the
- * key again, writes, and withdraws the claim, which expires soon after the request's deadline.
- *
- * Every other row here expires after ten minutes. */
+ * Every row here expires after ten minutes. */
 #include "node_request_impl.h"
 #include "gc/node_gc.h"
 #include "rows.h"
@@ -34,7 +30,6 @@
 #define IDEMPOTENCY_WAIT_MIN INSTANT_MS(20)
 #define IDEMPOTENCY_RELEASE_US INSTANT_S(2) /* for the write that releases a claim */
 #define IDEMPOTENCY_STALL_MS 2000u /* past the request timeout; a retry may then take over */
-#define EXCLUSIVE_MARGIN_MS 5000u  /* for writes in transit, and for clocks that differ */
 
 /* The reply to a retry whose original result cannot be determined. */
 static const struct node_outcome IDEMPOTENCY_UNKNOWN = {
@@ -51,18 +46,13 @@ struct idempotency_view {
 
 /* --- operations on the record: tasks of their own that report back */
 
-static bool idempotency_is_mutex(const struct node_task *task)
-{
-    return task->op.condition & CONDITION_EXCLUSIVE;
-}
-
-/* Returns whether a write that may have been stored can run again. With a condition, it would fail
- * because of its own value, and report that nothing was stored. */
+/* Returns whether a write that may have been stored can run again. With a condition but no
+ * ballot, it would fail because of its own value, and report that nothing was stored. */
 static bool idempotency_is_repeatable(const struct node_task *task)
 {
     return node_update_is_repeatable(&task->op) &&
            (task->op.condition == 0 || node_op_only_spares_locks(&task->op) ||
-            idempotency_is_mutex(task));
+            node_ballot_is_needed(&task->op));
 }
 
 /* Returns whether the reply to a write contains the new value of a CRDT. */
@@ -92,9 +82,6 @@ static void idempotency_ask(struct node *node, struct node_task *task, struct op
     node->context.vector_count = 0;
     node->context.dot_count = replaces.stamp ? 1 : 0;
     node->context.dots[0] = replaces;
-    /* A mutex is reused, so a claim also discards the withdrawn claims that the look found. */
-    if (phase == IDEMPOTENCY_CLAIM && idempotency_is_mutex(task))
-        crdt_context_of_all(&node->object_a, &node->context);
     if (op->kind != OP_GET && crdt_context_encode(&node->context, &scope, &out) == STATUS_OK)
         op->kv.context =
             writer_done(&out); /* an empty one discards nothing: claims stand together */
@@ -137,9 +124,6 @@ static void idempotency_put(struct node *node, struct node_task *task,
 
     if (value->is_done && idempotency_returns_value(&task->op))
         returned = node_record_kept(node, task)->object;
-    if (idempotency_is_mutex(task))
-        op.kv.ttl_ms = EXCLUSIVE_MARGIN_MS +
-                       (task->deadline > node->now ? (task->deadline - node->now) / 1000 : 0);
     node_record_write(&out, value);
     ensure(!out.is_full);
     op.kv.body = writer_done(&out);
@@ -160,7 +144,7 @@ static void idempotency_leave(struct node *node, struct node_task *task, struct 
 {
     struct op op = {.kind = OP_PUT, .kv.ttl_ms = ROW_RETRY_TTL_MS};
 
-    if (idempotency_is_mutex(task) || attempt->dot.stamp == 0) {
+    if (attempt->dot.stamp == 0) {
         idempotency_withdraw(node, task, claim);
         return;
     }
@@ -221,6 +205,16 @@ static bool idempotency_is_over(struct node *node, const struct node_record *cla
     return view && view->record && claim->boot < view->record->boot_counter;
 }
 
+/* Returns whether a retry of an eventual write may end another claim. A conditional write need not
+ * wait for a restart, because its ballot stops the other attempt. */
+static bool idempotency_is_abandoned(struct node *node, const struct node_task *task,
+                                     const struct node_record *claim)
+{
+    return idempotency_is_over(node, claim) ||
+           (node_ballot_is_needed(&task->op) && claim->peer != node->self &&
+            !node_peer_is_reachable(node, claim->peer));
+}
+
 /* Tells whether somebody else may go on with a change under the name that its claim tells. */
 static bool idempotency_is_left(struct node *node, const struct node_record *claim)
 {
@@ -239,19 +233,13 @@ static bool idempotency_is_stale(const struct node *node, const struct node_task
                node_wall_ms(node);
 }
 
-static void idempotency_wait(struct node *node, struct node_task *task, uint64_t holder)
+static void idempotency_wait(struct node *node, struct node_task *task)
 {
-    bool is_busy = idempotency_is_mutex(task) && node_peer_is_up(node, holder);
-    uint64_t pause;
-
     node_trace(node, TRACE_ONCE_WAITS, task->hash_prefix, task->retry.waits, 0);
     if (task->retry.waits < 4)
         task->retry.waits++;
-    pause = IDEMPOTENCY_WAIT_MIN << (task->retry.waits - 1);
-    if (is_busy && node->now + 2 * pause >= task->deadline)
-        node_task_fail(node, task, STATUS_BUSY); /* a timeout would blame the replicas */
-    else
-        node_task_pause_for(node, task, pause);
+    node_ballot_leave(node, task);
+    node_task_pause_for(node, task, IDEMPOTENCY_WAIT_MIN << (task->retry.waits - 1));
 }
 
 /* Reads the current value for a retry whose record has none: an older peer wrote the record, the
@@ -320,13 +308,13 @@ static void idempotency_contended(struct node *node, struct node_task *task,
         idempotency_withdraw(node, task, task->idempotency.claim);
         task->idempotency.claim = (struct dot){0};
     } else if (!is_left && idempotency_is_repeatable(task) &&
-               idempotency_is_over(node, &view->other)) {
+               idempotency_is_abandoned(node, task, &view->other)) {
         /* A coordinator writes under the actor of its claim. */
         struct node_attempt attempt = {.dot = {view->other_dot.actor, view->other_dot.stamp + 1}};
 
         idempotency_leave(node, task, view->other_dot, &attempt);
     }
-    idempotency_wait(node, task, view->other.peer);
+    idempotency_wait(node, task);
 }
 
 static void idempotency_looked(struct node *node, struct node_task *task, struct slice object)
@@ -342,9 +330,9 @@ static void idempotency_looked(struct node *node, struct node_task *task, struct
     for (uint16_t i = 0; i < node->object_a.value_count; i++)
         if (crdt_value_is_live(&node->object_a, &node->object_a.values[i], node_wall_ms(node)))
             idempotency_view_add(&view, task, &node->object_a.values[i], &body);
-    if (view.has_mismatch && !idempotency_is_mutex(task)) {
+    if (view.has_mismatch) {
         node_finish(node, task, &mismatch);
-    } else if (crdt_object_is_purged(&node->object_a) && !idempotency_is_mutex(task)) {
+    } else if (crdt_object_is_purged(&node->object_a)) {
         node_finish(node, task, &IDEMPOTENCY_UNKNOWN);
     } else if (view.has_done) {
         idempotency_replay(node, task, &view.done, view.value);
@@ -369,26 +357,10 @@ bool node_idempotency_holds(struct node *node, struct node_task *task)
     if (task->op.idempotency.size == 0 || task->kind == TASK_RECORD ||
         !node_op_is_write(&task->op) || task->idempotency.phase == IDEMPOTENCY_FREE)
         return false;
-    idempotency_look(node, task);
-    return true;
-}
-
-/* Returns true if a write with CONDITION_EXCLUSIVE would succeed on `object` but does not hold the
- * mutex yet. The task then claims it, and starts again with a new read. */
-bool node_idempotency_excludes(struct node *node, struct node_task *task,
-                               const struct crdt_object *object)
-{
-    if (!idempotency_is_mutex(task) || task->idempotency.phase == IDEMPOTENCY_FREE ||
-        node_update_defers_condition(task) ||
-        !node_condition_holds(&task->op, node_seen(node, &task->op, object)))
-        return false;
-    /* The next holder's read must overlap this write. */
-    if (task->op.consistency == CONSISTENCY_ONE)
-        task->op.consistency = CONSISTENCY_QUORUM;
-    task->op.sloppy = SLOPPY_NO;
-    task->coord.is_read_done = false;
-    blob_drop(&task->object);
-    idempotency_look(node, task);
+    /* A claim that is lost with its coordinator leaves the outcome unknown, so only the first of a
+     * key's conditional writes makes one. */
+    if (!node_ballot_is_needed(&task->op) || !node_ballot_waits(node, task))
+        idempotency_look(node, task);
     return true;
 }
 
@@ -451,10 +423,12 @@ static void idempotency_leave_own(struct node *node, struct node_task *task)
 {
     bool is_new = (task->coord.is_written || task->coord.is_second) && task->coord.path_size == 0 &&
                   !dot_is_equal(task->coord.dot, task->idempotency.earlier.dot);
-    struct node_attempt attempt = {.dot = is_new ? task->coord.dot : (struct dot){0},
-                                   .gc = node_gc_number(node, task->hash_prefix),
-                                   .is_exact = true};
+    struct node_attempt attempt = {0};
 
+    if (is_new)
+        attempt = node_attempt_of(node, task);
+    else if (node_ballot_is_needed(&task->op)) /* that of an earlier ballot is not stored yet */
+        attempt = task->idempotency.earlier;
     idempotency_leave(node, task, task->idempotency.claim, &attempt);
 }
 
@@ -471,8 +445,7 @@ const struct node_outcome *node_idempotency_closes(struct node *node, struct nod
     if (task->idempotency.phase == IDEMPOTENCY_SHOW)
         return idempotency_shown(node, task, outcome);
     if (task->idempotency.claim.stamp != 0 && task->idempotency.phase == IDEMPOTENCY_FREE &&
-        outcome->status == STATUS_OK && !idempotency_is_mutex(task) &&
-        idempotency_record(node, task, outcome))
+        outcome->status == STATUS_OK && idempotency_record(node, task, outcome))
         return NULL;
     if (node_record_is_unverified(node, &task->op, outcome))
         outcome = &IDEMPOTENCY_UNKNOWN;

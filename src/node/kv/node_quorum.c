@@ -18,11 +18,15 @@ static void quorum_describe(struct node *node, uint64_t request, struct message_
     }
 }
 
-static uint64_t quorum_partition_hash(struct node *node, uint64_t request)
+/* Adds the fields of a read that come from its task. */
+static void quorum_describe_read(struct node *node, uint64_t request, struct message_get_obj *get)
 {
     const struct node_task *task = node_task_find(node, request);
 
-    return task && node_task_runs(task) ? task->coord.partition_hash : 0;
+    if (task && node_task_runs(task)) {
+        get->partition = task->coord.partition_hash;
+        get->ballot = task->coord.ballot.stamp;
+    }
 }
 
 void node_quorum_send(struct node *node, const struct quorum_output *ask)
@@ -60,12 +64,13 @@ void node_quorum_send(struct node *node, const struct quorum_output *ask)
         message = (struct message){.kind = MESSAGE_GET_OBJ,
                                    .get_obj = {.layout = ask->layout,
                                                .digest = ask->digest,
-                                               .partition = quorum_partition_hash(node, ask->id),
                                                .ns = ask->ns,
                                                .key = ask->key,
                                                .trace = node_trace_of(node, ask->id)}};
     if (ask->kind == QUORUM_SEND_PUT)
         quorum_describe(node, ask->id, &message.put_obj);
+    if (message.kind == MESSAGE_GET_OBJ)
+        quorum_describe_read(node, ask->id, &message.get_obj);
     if (ask->kind == QUORUM_SEND_PUT && ask->id == 0) {
         metric_add(&node->metrics, METRIC_READ_REPAIRS, 1);
         node_trace(node, TRACE_READ_REPAIR, ask->to, 0, 0);
@@ -111,6 +116,8 @@ static void quorum_refused(struct node *node, uint64_t request, uint64_t promise
 
     if (round && round->kind == TASK_ROUND && promised > round->round.ballot_floor)
         round->round.ballot_floor = promised;
+    if (round && node_task_runs(round) && promised > round->coord.ballot.refused)
+        round->coord.ballot.refused = promised;
 }
 
 void node_quorum_answered(struct node *node, uint64_t peer, const struct frame *frame,

@@ -190,11 +190,10 @@ struct node_outcome *node_record_kept(struct node *node, const struct node_task 
 }
 
 /* Returns whether a request may fail over from a silent owner: applying it twice is harmless, or
- * the second owner finds the record of the first. An exclusive write would wait for itself. */
+ * the second owner finds the record of the first. */
 bool node_idempotency_may_repeat(const struct op *op)
 {
-    return op->idempotency.size > 0 || op->kv.once.stamp > 0 ||
-           (node_update_is_repeatable(op) && !(op->condition & CONDITION_EXCLUSIVE));
+    return op->idempotency.size > 0 || op->kv.once.stamp > 0 || node_update_is_repeatable(op);
 }
 
 bool node_record_is_done(struct node *node, struct slice row)

@@ -8,6 +8,7 @@
 struct replica_copy {
     struct slice object;
     uint32_t gc;
+    uint64_t promised; /* the ballot for which a prepare is refused */
 };
 
 /* What the asker's layout makes of its question: a write counted under one layout must not be
@@ -52,7 +53,8 @@ static void replica_answer(struct node *node, uint64_t to, uint64_t request, enu
                                   .layout = node->place ? place_layout(node->place) : 0,
                                   .load = node_load(node),
                                   .object = copy->object,
-                                  .gc = copy->gc}};
+                                  .gc = copy->gc,
+                                  .promised = copy->promised}};
 
     if (to == node->self) { /* a lookup that verifies asks this peer as well */
         struct frame frame = {.flags = FRAME_REPLY, .request = request};
@@ -99,6 +101,18 @@ static void replica_put(struct node *node, uint64_t peer, uint64_t request,
     node_task_load(node, task);
 }
 
+void node_replica_promised(struct node *node, struct node_task *task, enum status status)
+{
+    struct replica_copy refusal = {.promised = node_promise_of(node, task)};
+
+    if (status == STATUS_OK) {
+        node_task_load(node, task);
+        return;
+    }
+    replica_answer(node, task->origin, task->request, status, &refusal);
+    node_task_end(node, task);
+}
+
 static void replica_get(struct node *node, uint64_t peer, uint64_t request,
                         const struct message_get_obj *get)
 {
@@ -121,6 +135,13 @@ static void replica_get(struct node *node, uint64_t peer, uint64_t request,
     task->origin = peer;
     task->request = request;
     task->replica.digest = get->digest;
+    if (get->ballot != 0) {
+        status =
+            get->ballot > CRDT_STAMP_MAX ? STATUS_BAD : node_promise_make(node, task, get->ballot);
+        if (status != STATUS_OK)
+            node_replica_promised(node, task, status);
+        return;
+    }
     if (get->partition == 0 || get->partition != node_partition_hash(node, task)) {
         node_task_load(node, task);
         return;
@@ -261,6 +282,9 @@ static void replica_merge(struct node *node, struct node_task *task, enum status
         status = STATUS_BAD;
     if (status == STATUS_OK && !node_sequencer_admits(node, task, ours, theirs))
         status = STATUS_CONFLICT;
+    if (status == STATUS_OK && task->kind == TASK_PUT &&
+        task->replica.sequenced.actor == CRDT_BALLOT_ACTOR)
+        status = node_promise_admits(node, task, ours, theirs);
     is_known = status == STATUS_OK && crdt_object_dominates(ours, theirs);
     if (is_known)
         replica_note_siblings(node, task, ours, theirs);

@@ -8,6 +8,7 @@
 #include "node_available.h"
 #include "node_hot.h"
 #include "node_pace.h"
+#include "node_promise.h"
 #include "txn.h"
 
 /* Returns whether an operation is the given message of two-phase commit. */
@@ -203,6 +204,8 @@ void node_repair_local(struct node *node, const struct quorum_output *repair);
 /* Replies to a coordinator with our copy of the row, and ends the task. */
 void node_replica_show(struct node *node, struct node_task *task, enum status status,
                        struct slice object);
+/* Continues a read after the ballot that it carried has been stored as a promise. */
+void node_replica_promised(struct node *node, struct node_task *task, enum status status);
 /* Merges the task's object into our copy of the row. */
 void node_replica_merge(struct node *node, struct node_task *task, enum status status,
                         struct slice row);

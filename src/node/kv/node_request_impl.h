@@ -11,6 +11,12 @@ enum attempt_effect {
     ATTEMPT_UNKNOWN,
 };
 
+/* Returns the attempt that the task has just written. */
+struct node_attempt node_attempt_of(struct node *node, const struct node_task *task);
+/* Returns the value that an earlier attempt of a conditional write has left in `object`, or NULL.
+ */
+const struct crdt_value *node_attempt_value(const struct node_task *task,
+                                            const struct crdt_object *object);
 struct slice node_attempt_encode(struct node *node, const struct node_task *task,
                                  const struct node_attempt *attempt);
 /* Sets idempotency.earlier if `bytes`, a value of the task's record, is a later attempt. Returns
@@ -39,6 +45,25 @@ bool node_away_answered(struct node *node, struct node_task *task, uint64_t peer
  * asks a second owner if it is a slow read. False: the turn of those that were asked is over. */
 instant node_away_patience(const struct node *node, const struct node_task *task);
 bool node_away_hedge(struct node *node, struct node_task *task);
+
+/* node_ballot.c */
+/* Returns whether an operation is a conditional write that needs a Paxos round of its own. */
+bool node_ballot_is_needed(const struct op *op);
+/* Queues the task for its key. Returns true if it is not first: it begins again later, or failed.
+ */
+bool node_ballot_waits(struct node *node, struct node_task *task);
+/* Removes the task from that queue, if it is in it, and wakes the next one. */
+void node_ballot_leave(struct node *node, struct node_task *task);
+/* Discards the ballot of an earlier attempt, and what that has read. */
+void node_ballot_reset(struct node_task *task);
+/* Returns true if the write would succeed on `object`, but has no valid ballot. The task then gets
+ * one and reads again, or has failed, and `object` is undefined. */
+bool node_ballot_holds(struct node *node, struct node_task *task, struct crdt_object *object);
+/* Calls node_coord_apply, with the task's ballot as the dot if it has one. */
+enum status node_ballot_apply(struct node *node, struct node_task *task,
+                              struct crdt_object *object);
+/* Returns true if a phase has ended with a status that calls for a new ballot, and starts over. */
+bool node_ballot_retries(struct node *node, struct node_task *task, enum status status);
 
 /* node_condition.c */
 void node_coord_refused(struct node *node, struct node_task *task, enum status status);
@@ -77,8 +102,6 @@ void node_hot_answered(struct node *node, const struct node_task *task,
  * coordinator could record its result, so every retry would fail. */
 void node_idempotency_wrote(struct node *node, struct node_task *task);
 bool node_idempotency_holds(struct node *node, struct node_task *task);
-bool node_idempotency_excludes(struct node *node, struct node_task *task,
-                               const struct crdt_object *object);
 const struct node_outcome *node_idempotency_closes(struct node *node, struct node_task *task,
                                                    const struct node_outcome *outcome);
 void node_idempotency_heard(struct node *node, struct node_task *child,
@@ -155,6 +178,17 @@ void node_session_next(struct node *node, struct node_task *task, const struct q
                        struct node_outcome *outcome);
 void node_session_replayed(struct node *node, struct node_task *task, struct dot dot,
                            struct node_outcome *outcome);
+
+/* node_promise.c */
+/* Returns the id of the task's row, and at least the highest ballot that was promised for it. */
+uint64_t node_promise_row(const struct node *node, const struct node_task *task);
+uint64_t node_promise_of(const struct node *node, const struct node_task *task);
+/* Promises a ballot. OK: the task's `stored` handler is called in STEP_START when that is durable.
+ * CONFLICT: the ballot is too low. READ_ONLY, OVERLOAD: it cannot be stored. */
+enum status node_promise_make(struct node *node, struct node_task *task, uint64_t ballot);
+/* Returns OK if a replica that holds `row` may accept a conditional write. */
+enum status node_promise_admits(struct node *node, const struct node_task *task,
+                                const struct crdt_object *row, const struct crdt_object *written);
 
 /* node_sloppy.c */
 void node_sloppy_request(struct node *node, struct node_task *task, struct quorum_request *request,

@@ -44,6 +44,8 @@ bool node_is_sequenced(const struct node *node, const struct op *op)
     bool is_update = op->kind == OP_UPDATE && op->kv.update <= UPDATE_HLL;
     struct op settings;
 
+    if (node_ballot_is_needed(op))
+        return true;
     /* Two writes copy what they find, even if it was deleted elsewhere: the update of a
      * HyperLogLog, and a new expiry of a plain value. */
     if (!((is_update || op->kind == OP_DELETE) && op->kv.returns_value) &&
@@ -92,6 +94,8 @@ void node_sequencer_wrote(struct node *node, struct node_task *task)
     if (task->coord.path_size > 0 || op->kv.evicts || !node_is_sequenced(node, op))
         return;
     task->coord.sequenced.actor = task->coord.dot.actor;
+    if (node_ballot_is_needed(op))
+        return;
     task->coord.sequenced.kind = op->kind == OP_UPDATE ? (uint8_t)op->kv.update : CRDT_TOMBSTONE;
     (void)sequencer_note(node, task, task->coord.dot.actor);
 }

@@ -51,6 +51,8 @@ bool node_request_prepare(struct node *node, struct node_task *task)
         node_task_fail(node, task, status);
         return false;
     }
+    if (node_ballot_is_needed(&task->op))
+        node_space_require_quorum(node, &task->op);
     if (node->classes != 0 && task->op.key.size > 0)
         node_task_hash(node, task); /* its namespace may be of another class by now */
     return true;
@@ -234,6 +236,7 @@ void node_request_finish(struct node *node, struct node_task *task,
     bool has_tried = (task->coord.was_sent || was_forwarded) &&
                      !(node_op_is_direct(&task->op) && task->coord.is_decided);
 
+    node_ballot_leave(node, task);
     if (kept.status == STATUS_DEADLINE && task->retry.was_unreachable)
         kept.status = STATUS_UNREACHABLE; /* the cause, rather than the end of the last attempt */
     if (finish_may_misjudge(node, task, &kept))

@@ -8,24 +8,20 @@
  *
  * A ballot above the bound is written into the row. So is one for a row whose deletion is not yet
  * durable: after a crash that row would be back, without the later promise. So is every ballot in
- * a namespace with history, where a scan must find the keys that a minority may have created.
- *
- * Rows share slots. Each slot has the highest ballot with its row, and the next highest for all
- * other rows. A ballot that is too high only costs a retry; one too low could lose a write. */
+ * a namespace with history, where a scan must find the keys that a minority may have created. */
 #include <stdlib.h>
 
 #include "node_strong_impl.h"
 
 struct node_absent {
-    uint64_t row, ballot; /* the id of a row, and the ballot promised for it */
-    uint64_t others;      /* at least the ballot promised for any other row with this slot */
+    struct promise_slot slots[ABSENT_SLOTS];
 };
 
 /* Returns the slot of a row, or NULL if nothing has been promised yet. */
-static struct node_absent *absent_at(const struct node *node, struct slice row_key, uint64_t *row)
+static struct promise_slot *absent_at(const struct node *node, struct slice row_key, uint64_t *row)
 {
     *row = node_gc_row_id(node, row_key);
-    return node->state.absent ? &node->state.absent[*row % ABSENT_SLOTS] : NULL;
+    return node->state.absent ? &node->state.absent->slots[*row % ABSENT_SLOTS] : NULL;
 }
 
 uint64_t node_strong_absent_promised(const struct node *node, const struct node_task *task)
@@ -33,35 +29,25 @@ uint64_t node_strong_absent_promised(const struct node *node, const struct node_
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
     struct slice row_key = node_task_key(task, buffer);
     uint64_t row, promised = node_promised_before(node);
-    const struct node_absent *slot = absent_at(node, row_key, &row);
+    const struct promise_slot *slot = absent_at(node, row_key, &row);
+    uint64_t own = slot ? promise_slot_get(slot, row) : 0;
 
-    if (slot && slot->others > promised)
-        promised = slot->others;
-    return slot && slot->row == row && slot->ballot > promised ? slot->ballot : promised;
+    return own > promised ? own : promised;
 }
 
 bool node_strong_absent_promise(struct node *node, const struct node_task *task, uint64_t ballot)
 {
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
     struct slice row_key = node_task_key(task, buffer);
-    struct node_absent *slot, next = {.ballot = ballot};
+    struct promise_slot *slot;
+    uint64_t row;
 
     if (ballot >= node_promised_synced(node) || node_history_is_on(node, task->op.ns) ||
         store_pending_get(node->pending, row_key) ||
-        (!node->state.absent &&
-         !(node->state.absent = calloc(ABSENT_SLOTS, sizeof(*node->state.absent)))))
+        (!node->state.absent && !(node->state.absent = calloc(1, sizeof(*node->state.absent)))))
         return false;
-    slot = absent_at(node, row_key, &next.row);
-    next.others = slot->others;
-    if (slot->row != next.row) {
-        uint64_t lower = slot->ballot < ballot ? slot->ballot : ballot;
-
-        next.others = lower > next.others ? lower : next.others;
-    }
-    if (slot->row == next.row || slot->ballot < ballot)
-        *slot = next;
-    else
-        slot->others = next.others;
+    slot = absent_at(node, row_key, &row);
+    promise_slot_put(slot, row, ballot);
     return true;
 }
 

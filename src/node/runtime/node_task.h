@@ -82,8 +82,17 @@ struct task_away {
 
 /* The value of a write that replicas check for a second sequencer (node_sequencer.c). */
 struct sequenced {
-    uint64_t actor;
-    uint8_t kind; /* enum crdt_kind; 0: the write is not checked */
+    uint64_t actor; /* CRDT_BALLOT_ACTOR: they check its ballot instead */
+    uint8_t kind;   /* enum crdt_kind; 0: the write is not checked */
+};
+
+/* The Paxos round of a conditional write to an eventual key (node_ballot.c). */
+struct task_ballot {
+    uint64_t row;     /* identifies the queue that the task is in; 0: none */
+    uint64_t stamp;   /* the ballot; 0: this attempt has none yet */
+    uint64_t refused; /* the highest ballot for which a replica has refused a prepare */
+    uint64_t layout;  /* in which the ballot is valid */
+    instant since;    /* when it was chosen */
 };
 
 /* How far this peer is with an operation that it coordinates (node_coord.c). */
@@ -106,6 +115,7 @@ struct task_coord {
     uint64_t expires;        /* of the value written: wall ms, 0 never */
     bool is_created, is_unchanged; /* as in struct node_outcome */
     struct sequenced sequenced;
+    struct task_ballot ballot;
     struct blob *counted; /* what an increment first wrote; a retry may send a newer object */
     /* The following fields are for strong keys. */
     struct dot next;     /* the version that a round gives this change; timestamp 0: no round */
@@ -285,7 +295,7 @@ struct task_replica {
 struct node_task {
     struct node_timer timer;              /* deadline, or the end of a pause or of one try */
     struct list in_load;                  /* waiting for the same cold row, or for a group */
-    struct list in_named;                 /* a change with one order that this peer has named */
+    struct list in_named;                 /* a strong write with an id, or see task_ballot.row */
     const struct task_handlers *handlers; /* NULL, or any member NULL: those of its kind */
     alignas(8) uint8_t state[TASK_STATE_SIZE];
     enum node_task_kind kind;

@@ -383,6 +383,11 @@ static uint64_t order_seen(const struct crdt_object *object, uint64_t actor)
     return entry ? entry->seen : 0;
 }
 
+uint64_t crdt_object_ballot(const struct crdt_object *object)
+{
+    return order_seen(object, CRDT_BALLOT_ACTOR);
+}
+
 static enum status order_note(struct crdt_object *object, uint64_t actor, uint64_t seen)
 {
     CRDT_SCRATCH struct crdt_object note;

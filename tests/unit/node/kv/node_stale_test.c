@@ -280,21 +280,21 @@ TEST(test_a_new_expiry_does_not_undo_a_delete_that_it_has_missed)
     net_delete(net);
 }
 
-/* The conditional write reads a quorum first. Meanwhile the other one is sent, and fails here. */
+/* A write that keeps the expiry reads a quorum first. Meanwhile the other one is sent, and fails
+ * here. */
 TEST(test_a_write_does_not_discard_one_whose_local_commit_has_failed)
 {
     struct net *net = with_a_stale_peer();
-    struct op plain = net_op(OP_PUT, "k", "a"), conditional = net_op(OP_PUT, "k", "b");
+    struct op plain = net_op(OP_PUT, "k", "a"), keeping = net_op(OP_PUT, "k", "b");
     struct op get = net_op(OP_GET, "k", NULL);
     struct net_reply read;
 
     assert_int_equal(net_put(net, 0, "k", "old")->status, STATUS_OK);
     read = *net_value(net, 0, "k");
-    plain.kv.context = conditional.kv.context = slice_of(read.context, read.context_size);
-    conditional.condition = CONDITION_MATCH;
-    conditional.etags[conditional.etag_count++] = read.etag;
+    plain.kv.context = keeping.kv.context = slice_of(read.context, read.context_size);
+    keeping.kv.expires_ms = OP_EXPIRES_KEPT;
     net->peers[0].commit = STATUS_UNKNOWN_OUTCOME;
-    (void)net_ask(net, 0, &conditional);
+    (void)net_ask(net, 0, &keeping);
     (void)net_ask(net, 0, &plain);
     net_run(net, 100);
     get.kv.has_siblings = true;
