@@ -128,6 +128,8 @@ typedef uint32_t edge_distance_to(void *context, uint64_t id8);
 
 /* Returns whether a namespace has the property for which edge_config uses this type. */
 typedef bool edge_ns_test(void *context, struct slice ns);
+/* Returns what node_bucket_mark does. */
+typedef enum bucket_mark edge_bucket_of(void *context, struct slice ns);
 
 /* Returns the quota of a namespace in bytes, or 0 if it has none. */
 typedef uint64_t edge_quota_of(void *context, struct slice ns);
@@ -194,6 +196,7 @@ struct edge_config {
     edge_ns_test *awaited;       /* it is about to become strong (resp.conflict); NULL: never */
     edge_ns_test *batches;       /* the peer can run local batches (txn.h) in it; NULL: never */
     edge_ns_test *full;          /* its quota has no space for another key; NULL: never */
+    edge_bucket_of *bucket;      /* NULL: no namespace is a bucket */
     edge_quota_of *quota;        /* NULL: no namespace has one */
     edge_is_joined *joined;      /* NULL: always */
     edge_is_joined *isolated;    /* no majority of the peers is reachable; NULL: never */

@@ -615,8 +615,23 @@ void file_expire_close(struct file_expire *expire);
 
 /* --- buckets */
 
-/* file_bucket_create makes the namespace `bucket` strong, unless it is. */
-void file_bucket_create(struct file_flow *flow);
+/* file_bucket_create makes the namespace `bucket` strong, with this mark, unless it is strong. */
+void file_bucket_create(struct file_flow *flow, enum bucket_mark mark);
+
+/* Decides by its keys whether a strong namespace without a mark is a bucket, and stores the mark.
+ */
+struct file_bucket_probe {
+    struct file_flow base;
+    enum file_bucket_rule {
+        FILE_BUCKET_ALWAYS,
+        FILE_BUCKET_IF_ANY, /* it is empty, or has a file or a setting of a bucket */
+        FILE_BUCKET_IF_ALL  /* it has files, and no other keys */
+    } rule;
+    bool is_bucket; /* the outcome */
+};
+
+/* file_bucket_probe_start prepares the first op. */
+void file_bucket_probe_start(struct file_bucket_probe *probe);
 
 struct file_bucket_delete {
     struct file_collect collect; /* its `base` has the parameters and the outcome */

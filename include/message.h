@@ -172,6 +172,13 @@ enum placement {
     PLACEMENT_PREFERRED, /* `together` as a default, which yields to other settings */
     PLACEMENT_TOGETHER
 };
+/* Whether S3 clients can reach a strong namespace (docs/internals/files.md#buckets). */
+enum bucket_mark {
+    BUCKET_UNSET, /* a record from before there were marks; in a request, this keeps the mark */
+    BUCKET_NO,
+    BUCKET_YES,
+    BUCKET_AUTO /* only in a request: it removes the mark */
+};
 struct space_settings {
     uint8_t set;         /* SPACE_* bits */
     uint8_t replicas;    /* owners of each key */
@@ -183,7 +190,8 @@ struct space_settings {
     /* SPACE_QUOTA is set if either of these is not 0. `_default` has neither. */
     uint8_t eviction; /* enum eviction_policy */
     uint64_t quota;   /* bytes that its keys may take; 0: no limit */
-    /* These two have no bit in `set`, and `_default` has neither. */
+    /* These have no bit in `set`, and `_default` has none of them. */
+    uint8_t bucket;    /* enum bucket_mark */
     uint8_t placement; /* enum placement */
     bool is_moving;    /* its keys move to a new placement; in a request: they may do so */
 };

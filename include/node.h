@@ -111,6 +111,8 @@ const struct metrics *node_metrics(struct node *node);
 
 /* node_is_ordered tells whether the keys of a namespace have one order. */
 bool node_is_ordered(const struct node *node, struct slice ns);
+/* node_bucket_mark returns the mark of a strong namespace, and BUCKET_NO for any other. */
+enum bucket_mark node_bucket_mark(const struct node *node, struct slice ns);
 /* node_is_together returns whether a namespace has placement=together. */
 bool node_is_together(const struct node *node, struct slice ns);
 /* node_may_store returns false if this peer certainly holds no key of a namespace. */

@@ -501,11 +501,12 @@ struct op_space {
     /* OP_SPACE_PUT: a patch changes only the fields of `settings` that these name. */
     uint8_t changes; /* SPACE_* bits other than SPACE_QUOTA */
     bool changes_quota, changes_eviction;
-    bool is_patch;    /* it takes the namespace lock, so it undoes no concurrent change */
-    bool is_in_place; /* set by the node: the patch moves no keys, so its lock covers none */
-    bool is_forced;   /* OP_SPACE_PUT: `replicas` may change for other namespaces too */
-    bool is_dry_run;  /* OP_SPACE_PUT: it is only checked, and the result has only a status */
-    bool with_sizes;  /* OP_SPACE_LIST: it counts keys, and lists every namespace that has some */
+    bool is_bucket_default; /* settings.bucket applies only if the namespace has no mark */
+    bool is_patch;          /* it takes the namespace lock, so it undoes no concurrent change */
+    bool is_in_place;       /* set by the node: the patch moves no keys, so its lock covers none */
+    bool is_forced;         /* OP_SPACE_PUT: `replicas` may change for other namespaces too */
+    bool is_dry_run;        /* OP_SPACE_PUT: it is only checked, and the result has only a status */
+    bool with_sizes; /* OP_SPACE_LIST: it counts keys, and lists every namespace that has some */
 };
 
 struct op_mesh {

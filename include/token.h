@@ -63,6 +63,9 @@ struct slice token_key_prefix(const struct token *token, struct slice ns);
 struct slice token_app(const struct token *token);
 /* app_is_name returns whether an application may have this name, which is also that of a bucket. */
 bool app_is_name(struct slice name);
+struct tokens;
+/* app_has_tokens returns whether a list, which may be NULL, has a token of an application. */
+bool app_has_tokens(const struct tokens *tokens, struct slice name, bool counts_revoked);
 /* app_of returns the application that would own a namespace, or an empty slice. */
 struct slice app_of(struct slice ns);
 /* app_namespace returns the name of an application followed by a suffix. */
@@ -87,7 +90,6 @@ uint64_t app_s3_token(struct slice id);
 
 /* --- the list */
 
-struct tokens;
 /* tokens_new makes an empty list; NULL without memory. */
 struct tokens *tokens_new(void);
 void tokens_delete(struct tokens *tokens);

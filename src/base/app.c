@@ -29,6 +29,15 @@ bool app_is_name(struct slice name)
     return true;
 }
 
+bool app_has_tokens(const struct tokens *tokens, struct slice name, bool counts_revoked)
+{
+    for (uint32_t i = 0; tokens && name.size > 0 && i < tokens_count(tokens); i++)
+        if ((counts_revoked || !tokens_at(tokens, i)->is_revoked) &&
+            slice_equal(token_app(tokens_at(tokens, i)), name))
+            return true;
+    return false;
+}
+
 static bool app_is_suffix(struct slice suffix)
 {
     size_t at = strlen(APP_DATABASE);

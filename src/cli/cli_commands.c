@@ -196,7 +196,7 @@ static const struct cli_command commands[] = {
      "gossamer namespaces show app", 0, 1, 1, cli_space_show},
     {"namespaces set", "NS NAME=VALUE...",
      "change settings: consistency, conflict, placement, ttl, replicas, quota_bytes, eviction, "
-     "history, history_bytes, balance, sloppy",
+     "history, history_bytes, balance, sloppy, bucket",
      "gossamer namespaces set app conflict=lww ttl=12h", OPTION(YES), 2, 8, cli_space_set},
     {"namespaces del", "NS", "reset an empty namespace to the default settings",
      "gossamer namespaces del app", 0, 1, 1, cli_space_del},

@@ -281,6 +281,11 @@ static bool host_is_ordered(void *context, struct slice ns)
     return node_is_ordered(host_node(context), ns);
 }
 
+static enum bucket_mark host_bucket_mark(void *context, struct slice ns)
+{
+    return node_bucket_mark(host_node(context), ns);
+}
+
 static bool host_is_together(void *context, struct slice ns)
 {
     return node_is_together(host_node(context), ns);
@@ -341,6 +346,7 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .distance = host_distance_to,
         .ordered = host_is_ordered,
         .together = host_is_together,
+        .bucket = host_bucket_mark,
         .batches = host_takes_batches,
         .full = host_is_out_of_quota,
         .quota = host_quota_of,

@@ -691,6 +691,7 @@ def test_an_edit_through_redis_changes_the_entity_tag(c):
 
 
 def test_redis_refuses_a_large_file(c):
+    c.tool("namespaces", "set", "edited", "bucket=true")
     c.api("/v1/files/edited/f", "PUT", LARGE[:2 * MIB])
     assert c.command("SET s 1") == b"+OK"
     for line in ("GET f", "STRLEN f", "GETRANGE f 0 9", "DUMP f", "SET f x", "APPEND f x", "DEL f",
@@ -818,7 +819,7 @@ def test_delete_bucket_spares_the_namespaces_of_redis_and_consul(c):
         s3 = boto3.client("s3", endpoint_url=f"http://127.0.0.1:{port}", region_name="anywhere",
                           aws_access_key_id="all", aws_secret_access_key=SECRET)
         for name in "redis", "db7", "consul-kv":
-            s3.create_bucket(Bucket=name)
+            c.tool("namespaces", "set", name, "bucket=true", port=peer.http)
             assert "etcd or Consul" in refused("AccessDenied", s3.delete_bucket, Bucket=name)
         s3.create_bucket(Bucket="db16")
         s3.delete_bucket(Bucket="db16")
@@ -831,7 +832,7 @@ def test_consul_sees_no_chunks(c):
     assert json.loads(fetch(f"{consul}/kv/?keys")[2]) == ["k"]
     assert fetch(f"{consul}/txn", "PUT", b'[{"KV": {"Verb": "delete-tree", "Key": ""}}]')[0] == 200
     assert fetch(f"{consul}/kv/?recurse")[0] == 404
-    assert c.read("edited-by-consul", "f") == LARGE[:2 * MIB]
+    assert c.api("/v1/files/edited-by-consul/f")[2] == LARGE[:2 * MIB]
 
 
 def test_an_export_skips_a_large_file_and_its_chunks(c):

@@ -121,7 +121,7 @@ def test_a_checksum_that_cannot_be_computed_is_refused(c):
 
 
 def test_a_checksum_is_returned_only_with_the_content_that_it_describes(c):
-    c.s3.create_bucket(Bucket="edited")
+    c.tool("namespaces", "set", "edited", "bucket=true")
     upload(c, "edited/f", [LARGE[:5 * MIB], b""], x_amz_checksum_algorithm="CRC64NVME")()
     assert stored(c, "edited/f", "crc64nvme")[0]
     assert [stored(c, f"edited/f?partNumber={i}", "crc64nvme")[0] for i in (1, 2)] == [None] * 2

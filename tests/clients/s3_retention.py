@@ -193,7 +193,7 @@ def test_a_namespace_in_use_is_not_locked_by_mistake(c):
 
 
 def test_only_a_privileged_key_deletes_a_bucket_with_the_operators_history(c):
-    c.tool("namespaces", "set", "kept", "conflict=strong", "history=1d")
+    c.tool("namespaces", "set", "kept", "bucket=true", "history=1d")
     c.s3.put_bucket_versioning(Bucket="kept", VersioningConfiguration={"Status": "Enabled"})
     refused("AccessDenied", c.s3.delete_bucket, Bucket="kept")
     c.client("strong", privileged=True).delete_bucket(Bucket="kept")
@@ -406,7 +406,7 @@ def test_a_bucket_over_its_quota_accepts_rules(c):
 
 
 def test_a_rule_that_would_not_be_applied_is_refused(c):
-    c.tool("namespaces", "set", "ruled", "conflict=strong", "history=1d")
+    c.tool("namespaces", "set", "ruled", "bucket=true", "history=1d")
     day = {"Expiration": {"Days": 1}}
     for code, rules in (
             ("NotImplemented", [{"Transitions": [{"Days": 1, "StorageClass": "GLACIER"}]}]),

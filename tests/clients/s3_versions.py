@@ -234,7 +234,7 @@ def test_other_apis_do_not_lose_versions(c):
     wait_until("the key is deleted", lambda: listed(c, "kept")[0][2])
     assert c.read("kept", "k", VersionId=first) == b"1"
     refused("BucketNotEmpty", c.s3.delete_bucket, Bucket="kept")
-    c.tool("namespaces", "set", "unversioned", "conflict=strong", "history=1h")
+    c.tool("namespaces", "set", "unversioned", "bucket=true", "history=1h")
     refused("BucketNotEmpty", c.s3.delete_bucket, Bucket="unversioned")
 
 
@@ -291,7 +291,7 @@ def test_versioning_keeps_a_changed_number_of_replicas(c):
     def shown():
         return json.loads(c.api("/v1/namespaces/grown", peer=0)[2])
 
-    c.tool("namespaces", "set", "grown", "conflict=strong", "replicas=1")
+    c.tool("namespaces", "set", "grown", "bucket=true", "replicas=1")
     put(c, "grown", "k", b"1")
     c.tool("namespaces", "set", "grown", "replicas=3")
     wait_until("the change has finished", lambda: shown()["replicas"] == 3)
@@ -300,7 +300,7 @@ def test_versioning_keeps_a_changed_number_of_replicas(c):
 
 
 def test_versioning_is_refused_with_eviction(c):
-    c.tool("namespaces", "set", "cache", "conflict=strong", "quota_bytes=1GB",
+    c.tool("namespaces", "set", "cache", "bucket=true", "quota_bytes=1GB",
            "eviction=allkeys-lru")
     assert "eviction" in refused("InvalidRequest", c.s3.put_bucket_versioning, Bucket="cache",
                                  VersioningConfiguration={"Status": "Enabled"})
@@ -333,7 +333,7 @@ def test_a_file_keeps_its_expiry_when_it_comes_back_or_gets_tags(c):
 
 
 def test_files_can_be_read_at_a_past_time(c):
-    c.tool("namespaces", "set", "past", "conflict=strong", "history=1h")
+    c.tool("namespaces", "set", "past", "bucket=true", "history=1h")
     c.api("/v1/files/past/f", "PUT", BIG)
     old = json.loads(c.api("/v1/history/past/f")[2])["versions"][0]
     c.api("/v1/files/past/f", "DELETE")

@@ -405,6 +405,11 @@ static bool peer_is_strong(void *context, struct slice ns)
     return slice_equal(ns, slice_text("bucket")) || slice_equal(ns, slice_text("locked"));
 }
 
+static enum bucket_mark peer_bucket_mark(void *context, struct slice ns)
+{
+    return peer_is_strong(context, ns) ? BUCKET_YES : BUCKET_NO;
+}
+
 /* Returns the value of a key, or nothing. */
 static struct slice peer_value(const struct op *op)
 {
@@ -486,8 +491,11 @@ static void peer_answer(struct edge_conn *conn, const struct op *op, uint32_t sl
 static void peer_run(size_t piece, struct outcome_seen *seen)
 {
     struct metrics metrics = {0};
-    struct edge *edge = edge_new(&(struct edge_config){
-        .version = "1", .value_max = TEXT_MAX, .ordered = peer_is_strong, .metrics = {&metrics}});
+    struct edge *edge = edge_new(&(struct edge_config){.version = "1",
+                                                       .value_max = TEXT_MAX,
+                                                       .ordered = peer_is_strong,
+                                                       .bucket = peer_bucket_mark,
+                                                       .metrics = {&metrics}});
     struct edge_conn *conn = edge_conn_new(edge, LISTENER_S3, true, 0);
     struct op op;
     uint32_t slot;

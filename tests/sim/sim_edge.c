@@ -97,10 +97,11 @@ void front_make_strong(struct front *front)
     for (const char *const *ns = front->strong; *ns; ns++) {
         struct event event = {.kind = EVENT_REQUEST, .request = {.ticket = ++sim->tickets}};
 
-        event.request.op =
-            (struct op){.kind = OP_SPACE_PUT,
-                        .ns = slice_text(*ns),
-                        .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+        event.request.op = (struct op){.kind = OP_SPACE_PUT,
+                                       .ns = slice_text(*ns),
+                                       .space.settings = {.set = SPACE_CONFLICT,
+                                                          .conflict = CONFLICT_STRONG,
+                                                          .bucket = BUCKET_YES}};
         if (!strcmp(*ns, "db9")) /* so that FRONT_MOVE can cross from one placement to the other */
             event.request.op.space.settings.placement = PLACEMENT_SPREAD;
         sim_step(sim, &sim->nodes[0], &event);

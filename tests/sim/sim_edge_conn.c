@@ -46,6 +46,13 @@ static bool conn_is_ordered(void *context, struct slice ns)
     return node_is_ordered(peer->node, ns);
 }
 
+static enum bucket_mark conn_bucket_mark(void *context, struct slice ns)
+{
+    const struct sim_node *peer = context;
+
+    return node_bucket_mark(peer->node, ns);
+}
+
 static bool conn_is_together(void *context, struct slice ns)
 {
     const struct sim_node *peer = context;
@@ -135,6 +142,7 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
                                      .pipeline_max = PIPELINE_MAX,
                                      .ordered = conn_is_ordered,
                                      .together = conn_is_together,
+                                     .bucket = conn_bucket_mark,
                                      .batches = conn_takes_batches,
                                      .awaited = conn_is_awaited,
                                      .joined = conn_is_joined,

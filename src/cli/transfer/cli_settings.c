@@ -62,6 +62,8 @@ static void settings_keep(json_t *kept, const json_t *space)
     json_t *own = cli_space_own(space), *history = settings_history(space);
 
     (void)json_object_del(own, "placement");
+    if (json_object_get(space, "bucket") && !cli_is_true(space, "bucket_auto"))
+        (void)json_object_set(own, "bucket", json_object_get(space, "bucket"));
     if (json_object_size(own) > 0 || history)
         json_array_append_new(kept, json_pack("{s:O, s:O, s:o*, s:O*, s:O*, s:s*}", "namespace",
                                               json_object_get(space, "namespace"), "settings", own,
@@ -205,6 +207,8 @@ static int settings_set(const struct cli *cli, const json_t *space)
     if (strcmp(name, SPACE_DEFAULT) == 0)
         json_object_del(own, "replicas");
     (void)json_object_del(own, "placement");
+    if (cli_has_text(own, "conflict", "strong") && !json_object_get(own, "bucket"))
+        (void)json_object_set_new(own, "bucket", json_string("auto")); /* its keys decide */
     code = settings_read(cli, name, own, &has_history, &would_resize);
     if (code == CLI_DONE && !would_resize && settings_are_together(space))
         settings_place(cli, name, own);
@@ -285,6 +289,8 @@ static bool settings_stay(const struct cli *cli, const json_t *list, const json_
     own = cli_space_own(current);
     if (!json_object_get(saved, "placement"))
         (void)json_object_del(own, "placement");
+    if (json_object_get(saved, "bucket"))
+        (void)json_object_set(own, "bucket", json_object_get(current, "bucket"));
     history = settings_history(current);
     has_own = json_object_size(own) > 0;
     has_history = history != NULL;

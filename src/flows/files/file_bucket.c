@@ -2,6 +2,7 @@
 #include "files_impl.h"
 
 #define PASSES_MAX 4u /* an open multipart upload takes three, and the last finds nothing */
+#define PROBED_KEYS 1000u
 
 /* --- creating */
 
@@ -27,13 +28,65 @@ static bool bucket_created(struct flow *flow, const struct result *result)
     return result->status != STATUS_OK && file_fail(base, result);
 }
 
-void file_bucket_create(struct file_flow *flow)
+void file_bucket_create(struct file_flow *flow, enum bucket_mark mark)
 {
     file_flow_begin(flow);
     file_op(flow, bucket_created, OP_SPACE_PUT, flow->bucket, SLICE_NONE);
     flow->flow.op.condition = CONDITION_ABSENT;
-    flow->flow.op.space.settings =
-        (struct space_settings){.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG};
+    flow->flow.op.space.settings = (struct space_settings){
+        .set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG, .bucket = (uint8_t)mark};
+}
+
+/* --- recognizing a bucket that has no mark */
+
+/* If the mark cannot be stored now, the next request decides again. */
+static bool probe_marked(struct flow *flow, const struct result *result)
+{
+    (void)flow;
+    (void)result;
+    return false;
+}
+
+/* The reserved keys sort first, so they are listed separately. An empty namespace gets no mark,
+ * because a restore may be about to fill it. */
+static bool probe_listed(struct flow *flow, const struct result *result)
+{
+    struct file_bucket_probe *probe = (struct file_bucket_probe *)flow;
+    uint32_t count = result->list.item_count, files = 0;
+
+    if (result->status != STATUS_OK)
+        return file_fail(&probe->base, result);
+    if (flow->op.list.prefix.size > 0 && (count == 0 || probe->rule == FILE_BUCKET_IF_ALL)) {
+        flow->op.list =
+            (struct op_list){.after = slice_text(FILE_RESERVED "\xff"), .limit = PROBED_KEYS};
+        return true;
+    }
+    array_each (const struct result_item, item, result->list.items, count) {
+        struct file_info info = {.is_plain = true};
+
+        if (item->value.type == TYPE_VALUE)
+            (void)file_info_decode(&item->value, &info);
+        files += !info.is_plain || flow->op.list.prefix.size > 0;
+    }
+    probe->is_bucket = probe->rule == FILE_BUCKET_IF_ALL
+                           ? count > 0 && files == count
+                           : count == 0 || files > 0 || probe->rule == FILE_BUCKET_ALWAYS;
+    if (count == 0)
+        return false;
+    file_op(&probe->base, probe_marked, OP_SPACE_PUT, probe->base.bucket, SLICE_NONE);
+    flow->op.condition = CONDITION_EXISTS;
+    flow->op.space = (struct op_space){.settings.bucket = probe->is_bucket ? BUCKET_YES : BUCKET_NO,
+                                       .is_bucket_default = true,
+                                       .is_patch = true};
+    return true;
+}
+
+void file_bucket_probe_start(struct file_bucket_probe *probe)
+{
+    file_flow_begin(&probe->base);
+    probe->is_bucket = false;
+    file_op(&probe->base, probe_listed, OP_LIST, probe->base.bucket, SLICE_NONE);
+    probe->base.flow.op.list = (struct op_list){.prefix = slice_text(FILE_RESERVED), .limit = 1};
 }
 
 /* --- deleting. Only the collector deletes chunks, because an upload may commit meanwhile. */

@@ -30,9 +30,10 @@
     (WIRE_TEXT_SIZE(WIRE_PLACE_MAGIC) + NODE_ID_SIZE + 2 + 8 + 4 * WIRE_LABEL_SIZE_MAX + 4 * 8 + 2)
 #define WIRE_SPACE_SIZE_MAX (WIRE_TEXT_SIZE(WIRE_SPACE_MAGIC) + 1 + NS_SIZE_MAX + 2 + 6 + 5 * 8)
 
-#define WIRE_BEGUN 1u       /* the move has begun */
-#define WIRE_MOVING 4u      /* in the placement of a namespace */
-#define WIRE_LABELS_NEXT 2u /* labels to come follow; from gos-place-6 on */
+#define WIRE_BEGUN 1u        /* the move has begun */
+#define WIRE_MOVING 4u       /* in the placement of a namespace */
+#define WIRE_BUCKET_SHIFT 3u /* the position of the bucket mark in the same byte */
+#define WIRE_LABELS_NEXT 2u  /* labels to come follow; from gos-place-6 on */
 
 _Static_assert(WIRE_SELF_SIZE_MAX <= SELF_RECORD_SIZE_MAX, "the greatest self record fits SELF");
 _Static_assert(WIRE_PLACE_SIZE_MAX <= PLACE_RECORD_SIZE_MAX, "the greatest row fits PLACE");
@@ -309,7 +310,8 @@ static bool wire_space_name_is_valid(struct slice name)
 
 static uint8_t wire_space_placement(const struct space_settings *own)
 {
-    return (uint8_t)(own->placement | (own->is_moving ? WIRE_MOVING : 0));
+    return (uint8_t)(own->placement | (own->is_moving ? WIRE_MOVING : 0) |
+                     (unsigned)own->bucket << WIRE_BUCKET_SHIFT);
 }
 
 /* What is set lies in its range, what is not set is 0: one spelling. */
@@ -332,7 +334,8 @@ static bool wire_space_is_valid(const struct space_record *space)
             (space->replicas_stamp > 0 &&
              !slice_equal(slice_of(space->name, space->name_size), slice_text("_default")))) &&
            own->placement != PLACEMENT_SPREAD && own->placement <= PLACEMENT_TOGETHER &&
-           (is_strong || wire_space_placement(own) == 0) &&
+           (is_strong || (own->placement == PLACEMENT_UNSET && !own->is_moving)) &&
+           own->bucket <= BUCKET_YES &&
            (has_replicas ? own->replicas >= 1 && own->replicas <= REPLICAS_MAX
                          : own->replicas == 0) &&
            (has_consistency ? own->consistency >= 1 && own->consistency <= 3
@@ -413,7 +416,8 @@ enum status wire_space_decode(struct slice record, struct space_record *space)
 
         if (placement == 0)
             return STATUS_BAD; /* that has the older layout */
-        space->settings.placement = (uint8_t)(placement & ~WIRE_MOVING);
+        space->settings.placement = placement % WIRE_MOVING;
+        space->settings.bucket = placement >> WIRE_BUCKET_SHIFT;
         space->settings.is_moving = (placement & WIRE_MOVING) != 0;
     }
     uint8_t is_deleted = read_u8(&in);

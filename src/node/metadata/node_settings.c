@@ -174,6 +174,8 @@ static struct space_settings space_merged(const struct node *node, const struct 
     own.ttl_ms = kept & SPACE_TTL ? known.ttl_ms : own.ttl_ms;
     own.balance = kept & SPACE_BALANCE ? known.balance : own.balance;
     own.sloppy = kept & SPACE_SLOPPY ? known.sloppy : own.sloppy;
+    if (op->space.is_bucket_default && known.bucket != BUCKET_UNSET)
+        own.bucket = known.bucket;
     own.quota = op->space.changes_quota ? own.quota : known.quota;
     own.eviction = op->space.changes_eviction ? own.eviction : known.eviction;
     if (own.eviction != EVICTION_NONE && own.quota >> SPACE_QUOTA_BITS != 0)

@@ -93,6 +93,13 @@ bool node_is_ordered(const struct node *node, struct slice ns)
     return node_space_is_strong(node, ns, SLICE_NONE);
 }
 
+enum bucket_mark node_bucket_mark(const struct node *node, struct slice ns)
+{
+    return node->spaces && place_spaces_is_strong(node->spaces, ns) && ns.data[0] != '_'
+               ? (enum bucket_mark)place_spaces_find(node->spaces, ns)->settings.bucket
+               : BUCKET_NO;
+}
+
 bool node_is_together(const struct node *node, struct slice ns)
 {
     return node_space_is_together(node, ns);

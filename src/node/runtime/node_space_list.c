@@ -93,6 +93,19 @@ static void space_keep(struct space_record *record, const struct space_record *k
     }
 }
 
+/* A namespace keeps its bucket mark unless the request has one. One that becomes strong is not a
+ * bucket by default. */
+static uint8_t space_bucket(const struct space_record *known, const struct space_settings *wanted)
+{
+    bool was_strong = known && known->settings.set & SPACE_STRONG;
+
+    if (wanted->set & SPACE_CONFLICT ? wanted->conflict != CONFLICT_STRONG : !was_strong)
+        return BUCKET_UNSET;
+    if (wanted->bucket != BUCKET_UNSET)
+        return wanted->bucket == BUCKET_AUTO ? BUCKET_UNSET : wanted->bucket;
+    return was_strong ? known->settings.bucket : BUCKET_NO;
+}
+
 static struct space_record space_record_new(struct node *node, struct slice name,
                                             const struct space_settings *settings, bool is_deleted)
 {
@@ -106,6 +119,7 @@ static struct space_record space_record_new(struct node *node, struct slice name
     memcpy(record.name, name.data, name.size);
     record.settings.placement = PLACEMENT_UNSET;
     record.settings.is_moving = false;
+    record.settings.bucket = is_deleted ? BUCKET_UNSET : space_bucket(known, settings);
     record.stamp = crdt_clock_next(&node->clock, node->wall_ms, known ? known->stamp : 0);
     if (node_space_moves(node, name, settings, is_deleted)) {
         record.replicas_stamp = record.stamp;

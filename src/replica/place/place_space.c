@@ -25,7 +25,7 @@
 struct place_spaces {
     uint8_t seed[HASH_SEED_SIZE];
     uint32_t count;
-    bool has_log;                       /* it has the record of LOG_NAMESPACE */
+    bool has_log;                            /* it has the record of LOG_NAMESPACE */
     uint64_t digest;                         /* sum of hashes of the records */
     struct space_record records[SPACES_MAX]; /* by name */
 };
@@ -67,8 +67,9 @@ static struct slice space_form(const struct space_record *record, uint8_t into[S
     write_u64(&out, record->by);
     if (record->replicas_stamp)
         write_u64(&out, record->replicas_stamp);
-    if (record->settings.placement || record->settings.is_moving)
-        write_u8(&out, (uint8_t)(record->settings.placement | record->settings.is_moving << 2));
+    if (record->settings.placement || record->settings.is_moving || record->settings.bucket)
+        write_u8(&out, (uint8_t)(record->settings.placement | record->settings.is_moving << 2 |
+                                 record->settings.bucket << 3));
     ensure(!out.is_full);
     return writer_done(&out);
 }
@@ -282,8 +283,7 @@ bool place_spaces_is_strong(const struct place_spaces *spaces, struct slice name
 
 bool place_spaces_is_together(const struct place_spaces *spaces, struct slice name)
 {
-    const struct space_record *record =
-        spaces->has_log ? place_spaces_find(spaces, name) : NULL;
+    const struct space_record *record = spaces->has_log ? place_spaces_find(spaces, name) : NULL;
 
     return record && space_is_together(&record->settings);
 }
@@ -359,6 +359,7 @@ static void space_apply(const struct place_spaces *spaces, struct slice name,
     if (own->placement != PLACEMENT_UNSET)
         settings->placement = own->placement;
     settings->is_moving = own->is_moving;
+    settings->bucket = own->bucket;
     if (own->set & SPACE_TTL)
         settings->ttl_ms = own->ttl_ms;
     if (own->set & SPACE_BALANCE)

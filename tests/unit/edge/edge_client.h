@@ -28,6 +28,12 @@ static inline bool client_is_ordered(void *context, struct slice ns)
     return slice_equal(ns, slice_text("strong"));
 }
 
+/* It is also a bucket. */
+static inline enum bucket_mark client_bucket_mark(void *context, struct slice ns)
+{
+    return client_is_ordered(context, ns) ? BUCKET_YES : BUCKET_NO;
+}
+
 /* `token` is that of the file, NULL: none; `tokens` those of the cluster, NULL: none. */
 static inline void client_open_with(struct client *client, const char *token,
                                     const struct tokens *tokens)
@@ -38,6 +44,7 @@ static inline void client_open_with(struct client *client, const char *token,
                                  .tokens = tokens,
                                  .has_ui = true,
                                  .ordered = client_is_ordered,
+                                 .bucket = client_bucket_mark,
                                  .seed = 1};
 
     json_object_seed(1);

@@ -11,7 +11,7 @@
 uint8_t edge_space_policy(struct slice name);
 /* edge_space_field reads one setting of a namespace into call->op. False: call->fault. */
 bool edge_space_field(struct edge_call *call, const char *name, const json_t *value);
-json_t *edge_space_json(const struct result_space *space, bool is_sized);
+json_t *edge_space_json(const struct edge *edge, const struct result_space *space, bool is_sized);
 bool edge_space_refuse(struct edge_answer *answer, const struct result *result);
 edge_build edge_space_list, edge_space_name, edge_space_put;
 edge_finish edge_space_body;

@@ -74,18 +74,6 @@ static bool app_is_ipv6(struct slice text)
            memchr(colon + 1, ':', text.size - (size_t)(colon + 1 - text.data));
 }
 
-/* Returns whether an application has a valid token. An interrupted `add` may have created all of
- * its namespaces, but no token. */
-static bool app_has_token(const struct edge *edge, struct slice name)
-{
-    const struct tokens *tokens = edge->config.tokens;
-
-    for (uint32_t i = 0; tokens && i < tokens_count(tokens); i++)
-        if (!tokens_at(tokens, i)->is_revoked && slice_equal(token_app(tokens_at(tokens, i)), name))
-            return true;
-    return false;
-}
-
 /* Returns the state of a request for the application in its path. NULL: call->fault. */
 static struct app_flow *app_begin(struct edge_call *call, bool must_exist)
 {
@@ -98,7 +86,8 @@ static struct app_flow *app_begin(struct edge_call *call, bool must_exist)
                               "begin with a letter, and not end with -");
     if (edge_auth_is_pending(&call->edge->config))
         return edge_call_null(call, PROBLEM_NOT_READY, "the peer has not joined its cluster yet");
-    if (must_exist ? !edge_app_exists(call->edge, name) : app_has_token(call->edge, name)) {
+    if (must_exist ? !edge_app_exists(call->edge, name)
+                   : app_has_tokens(call->edge->config.tokens, name, false)) {
         (void)edge_call_fault(call, must_exist ? PROBLEM_NOT_FOUND : PROBLEM_CONFLICT,
                               must_exist ? "there is no application with this name"
                                          : "an application with this name exists");
@@ -248,6 +237,7 @@ static bool add_space(struct flow *flow, const struct result *result)
         op.space.history_bytes =
             op.space.history_ms > 0 ? app_history_bytes(op.space.settings.quota) : 0;
     }
+    op.space.settings.bucket = spaces[app->at] == SPACE_BUCKET ? BUCKET_YES : BUCKET_NO;
     op.ns = app_space(app, spaces[app->at++]);
     return app_next(app, add_space, &op);
 }
@@ -281,18 +271,10 @@ static bool add_checked(struct flow *flow, const struct result *result)
     return false;
 }
 
-static bool add_is_reserved(const struct edge *edge, struct slice name)
-{
-    return edge_words_have("default redis etcd gossamer-backup " CONSUL_KV_NS " " SITE_BUCKET,
-                           name) ||
-           edge_database_number(edge, SLICE_NONE, name) >= 0 ||
-           slice_equal(name, edge_consul_ns(edge)) ||
-           slice_equal(name, slice_text(edge->config.etcd_ns));
-}
-
 enum edge_verdict edge_app_add(struct edge_call *call)
 {
-    if (add_is_reserved(call->edge, call->parts[0]))
+    if (app_is_name(call->parts[0]) && (edge_bucket_is_reserved(call->edge, call->parts[0]) ||
+                                        slice_equal(call->parts[0], slice_text(SITE_BUCKET))))
         return edge_call_fault(call, PROBLEM_CONFLICT,
                                "the cluster uses a namespace with this name; choose another one");
     return app_begin(call, false) && edge_tokens_check_first(call) ? VERDICT_OP : VERDICT_FAULT;

@@ -139,7 +139,7 @@ static json_t *apps_json(const struct edge *edge, struct slice name, const struc
     array_each (const struct result_space, space, result->spaces.items, result->spaces.count) {
         if (!slice_equal(app_of(space->name), name))
             continue;
-        edge_json_add(spaces, edge_space_json(space, true));
+        edge_json_add(spaces, edge_space_json(edge, space, true));
         keys += space->keys;
         bytes += space->bytes;
     }

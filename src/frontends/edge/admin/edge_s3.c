@@ -150,7 +150,7 @@ void edge_s3_keys_reply(struct edge_answer *answer, const struct result *result)
 static bool bucket_is_known(struct edge_call *call)
 {
     return edge_call_ns(call) &&
-           (edge_is_strong(call->edge, call->slot->ns) ||
+           (edge_bucket_mark(call->edge, call->slot->ns) != BUCKET_NO ||
             edge_refuse(call->fault, PROBLEM_NOT_FOUND, "there is no such bucket"));
 }
 

@@ -120,6 +120,14 @@ static const char *space_set(struct space_settings *own, const char *name, const
         own->placement = word == 2 ? PLACEMENT_TOGETHER : PLACEMENT_SPREAD;
         return word > 0 ? NULL : "\"spread\" or \"together\"";
     }
+    if (strcmp(name, "bucket") == 0) {
+        own->bucket = json_is_true(value)    ? BUCKET_YES
+                      : json_is_false(value) ? BUCKET_NO
+                                             : BUCKET_AUTO;
+        return json_is_boolean(value) || slice_equal(edge_json_slice(value), slice_text("auto"))
+                   ? NULL
+                   : "true, false or \"auto\"";
+    }
     if (strcmp(name, "balance") == 0) {
         own->set |= SPACE_BALANCE;
         own->balance = space_word(value, space_policies);
@@ -193,7 +201,8 @@ static bool space_mark(struct op_space *space, const char *name)
         space->has_history |= strcmp(name, "history") == 0;
         space->has_history_bytes |= strcmp(name, "history_bytes") == 0;
     }
-    return bit || is_placement || is_quota || is_eviction || space_is_history(name);
+    return bit || is_placement || is_quota || is_eviction || space_is_history(name) ||
+           strcmp(name, "bucket") == 0;
 }
 
 bool edge_space_field(struct edge_call *call, const char *name, const json_t *value)
@@ -209,17 +218,20 @@ bool edge_space_field(struct edge_call *call, const char *name, const json_t *va
         edge_fault_hint(
             call->fault,
             "the valid settings are replicas, consistency, conflict, placement, ttl, balance, "
-            "sloppy, quota_bytes, eviction, history, history_bytes",
+            "sloppy, quota_bytes, eviction, history, history_bytes, bucket",
             NULL);
         return false;
     }
+    if (json_is_null(value) && strcmp(name, "bucket") == 0)
+        value = json_false();
     if (json_is_null(value))
         return true;
     wanted = space_is_history(name) ? space_set_history(&call->op->space, name, value)
                                     : space_set(&call->op->space.settings, name, value);
     if (own->eviction && own->quota >> SPACE_QUOTA_BITS != 0)
         wanted = "combined only with a quota below 64 PiB";
-    if ((own->set & SPACE_QUOTA || call->op->space.history_ms) && is_default)
+    if ((own->set & SPACE_QUOTA || call->op->space.history_ms || own->bucket > BUCKET_NO) &&
+        is_default)
         wanted = "set for one namespace at a time, not for _default";
     if (own->conflict == CONFLICT_STRONG && is_default)
         wanted = "set to \"strong\" for one namespace at a time, not for _default";
@@ -232,14 +244,21 @@ bool edge_space_field(struct edge_call *call, const char *name, const json_t *va
 enum edge_verdict edge_space_body(struct edge_call *call, struct slice body)
 {
     json_auto_t *json = edge_json_read(call, body);
+    struct space_settings *own = &call->op->space.settings;
     const char *name;
     json_t *value;
 
-    call->op->space.settings =
-        (struct space_settings){.is_moving = call->op->space.settings.is_moving};
+    *own = (struct space_settings){.is_moving = own->is_moving};
     json_object_foreach (json, name, value) {
         if (!edge_space_field(call, name, value))
             return VERDICT_FAULT;
+    }
+    if (own->bucket == BUCKET_YES && own->set & SPACE_CONFLICT && own->conflict != CONFLICT_STRONG)
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "a bucket needs `conflict=strong`");
+    if (own->bucket == BUCKET_YES) {
+        own->set |= SPACE_CONFLICT;
+        own->conflict = CONFLICT_STRONG;
+        call->op->space.changes |= call->op->space.is_patch ? SPACE_CONFLICT : 0;
     }
     call->slot->is_past = call->op->space.history_ms > 0;
     return json ? VERDICT_OP : VERDICT_FAULT;
@@ -264,7 +283,7 @@ static void space_put_history(json_t *object, const struct result_space *space)
         edge_json_put(object, "object_lock", json_true());
 }
 
-json_t *edge_space_json(const struct result_space *space, bool is_sized)
+json_t *edge_space_json(const struct edge *edge, const struct result_space *space, bool is_sized)
 {
     const struct space_settings *full = &space->full;
     json_t *object = json_object(), *own = json_array();
@@ -300,6 +319,12 @@ json_t *edge_space_json(const struct result_space *space, bool is_sized)
     if (space->own.eviction != EVICTION_NONE)
         edge_json_add(own, json_string("eviction"));
     space_put_history(object, space);
+    if (full->conflict == CONFLICT_STRONG)
+        edge_json_put(object, "bucket",
+                      json_boolean(full->bucket == BUCKET_UNSET ? edge_is_bucket(edge, space->name)
+                                                                : full->bucket == BUCKET_YES));
+    if (full->conflict == CONFLICT_STRONG && full->bucket == BUCKET_UNSET)
+        edge_json_put(object, "bucket_auto", json_true());
     edge_json_put(object, "set", own);
     if (is_sized) {
         edge_json_put(object, "keys", edge_json_number(space->keys));
@@ -439,19 +464,7 @@ void edge_space_reply(struct edge_answer *answer, const struct result *result)
         edge_answer_refuse(answer, result);
     else
         edge_json_reply(answer, is_new ? 201 : 200, result,
-                        edge_space_json(result->spaces.items, false));
-}
-
-/* Any strong namespace can hold files. This excludes those that are known to have another use. */
-static bool space_is_bucket(const struct edge *edge, struct slice ns)
-{
-    struct slice app = app_of(ns);
-
-    return ns.data[0] != '_' && !edge_words_have("gossamer-backup " CONSUL_KV_NS, ns) &&
-           !(app.size > 0 && app.size < ns.size && edge_app_exists(edge, app)) &&
-           edge_database_number(edge, SLICE_NONE, ns) < 0 &&
-           !slice_equal(ns, edge_consul_ns(edge)) &&
-           !slice_equal(ns, slice_text(edge->config.etcd_ns));
+                        edge_space_json(answer->edge, result->spaces.items, false));
 }
 
 void edge_space_list_reply(struct edge_answer *answer, const struct result *result)
@@ -459,13 +472,8 @@ void edge_space_list_reply(struct edge_answer *answer, const struct result *resu
     bool is_sized = answer->slot->is_verbose;
     json_t *body = json_object(), *rows = json_array();
 
-    array_each (const struct result_space, space, result->spaces.items, result->spaces.count) {
-        json_t *row = edge_space_json(space, is_sized);
-
-        if (space->full.conflict == CONFLICT_STRONG)
-            edge_json_put(row, "bucket", json_boolean(space_is_bucket(answer->edge, space->name)));
-        edge_json_add(rows, row);
-    }
+    array_each (const struct result_space, space, result->spaces.items, result->spaces.count)
+        edge_json_add(rows, edge_space_json(answer->edge, space, is_sized));
     edge_json_put(body, "namespaces", rows);
     if (is_sized) {
         edge_json_put(body, "counting", json_boolean(result->spaces.is_counting));

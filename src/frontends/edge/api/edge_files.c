@@ -191,7 +191,9 @@ enum edge_verdict edge_files_put(struct edge_call *call)
         return VERDICT_OP;
     }
     edge_file_prepare(call->edge, &request->creation, call->slot->ns, SLICE_NONE);
-    file_bucket_create(&request->creation);
+    file_bucket_create(&request->creation, edge_bucket_is_reserved(call->edge, call->slot->ns)
+                                               ? BUCKET_NO
+                                               : BUCKET_YES);
     return files_run(request, &request->creation, put_create_step);
 }
 

@@ -35,6 +35,39 @@ bool edge_bucket_serves_clients(const struct edge *edge, struct slice ns)
            slice_equal(ns, slice_text(config->consul_ns ? config->consul_ns : CONSUL_KV_NS));
 }
 
+bool edge_bucket_is_reserved(const struct edge *edge, struct slice ns)
+{
+    return edge_words_have("default redis etcd gossamer-backup " CONSUL_KV_NS, ns) ||
+           edge_database_number(edge, SLICE_NONE, ns) >= 0 ||
+           edge_bucket_serves_clients(edge, ns) ||
+           (app_of(ns).size > 0 && app_of(ns).size < ns.size);
+}
+
+enum bucket_mark edge_bucket_mark(const struct edge *edge, struct slice ns)
+{
+    return edge->config.bucket ? edge->config.bucket(edge->config.context, ns) : BUCKET_NO;
+}
+
+enum file_bucket_rule edge_bucket_rule(const struct edge *edge, struct slice ns)
+{
+    const struct edge_config *config = &edge->config;
+
+    if (app_has_tokens(config->tokens, ns, false))
+        return FILE_BUCKET_ALWAYS;
+    return edge_bucket_is_reserved(edge, ns) ||
+                   (config->together && config->together(config->context, ns))
+               ? FILE_BUCKET_IF_ALL
+               : FILE_BUCKET_IF_ANY;
+}
+
+bool edge_is_bucket(const struct edge *edge, struct slice ns)
+{
+    enum bucket_mark mark = edge_bucket_mark(edge, ns);
+
+    return mark == BUCKET_UNSET ? edge_bucket_rule(edge, ns) != FILE_BUCKET_IF_ALL
+                                : mark == BUCKET_YES;
+}
+
 struct file_condition edge_file_condition(struct edge_call *call)
 {
     edge_since_parse(call);

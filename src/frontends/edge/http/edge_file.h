@@ -18,6 +18,15 @@ bool edge_file_is_path(struct edge_fault *fault, struct slice path);
 /* edge_bucket_serves_clients returns whether Redis, etcd or Consul clients rely on the namespace.
  */
 bool edge_bucket_serves_clients(const struct edge *edge, struct slice ns);
+/* edge_bucket_is_reserved returns whether a name is meant for those clients, at this peer or by
+ * default, or for an application's keys. Only the operator can make it a bucket. */
+bool edge_bucket_is_reserved(const struct edge *edge, struct slice ns);
+/* edge_bucket_mark returns the mark of a strong namespace, and BUCKET_NO for any other. */
+enum bucket_mark edge_bucket_mark(const struct edge *edge, struct slice ns);
+/* edge_bucket_rule returns how the keys of a namespace without a mark show it to be a bucket. */
+enum file_bucket_rule edge_bucket_rule(const struct edge *edge, struct slice ns);
+/* edge_is_bucket returns whether a namespace has the mark of a bucket, or is likely to get it. */
+bool edge_is_bucket(const struct edge *edge, struct slice ns);
 /* edge_file_condition copies the conditions of a request. */
 struct file_condition edge_file_condition(struct edge_call *call);
 /* edge_file_fault explains an outcome other than FILE_OK. */

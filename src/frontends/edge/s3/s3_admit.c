@@ -28,20 +28,68 @@ static bool admit_versioning(struct s3_request *request)
     return s3_versioning_run(request, request->bucket, versioning_known);
 }
 
-static bool admit_probed(struct flow *flow, const struct result *result)
+/* --- finding a bucket */
+
+static bool find_probed(struct s3_request *request)
+{
+    return s3_succeeded(request, &request->probe.base) && request->after_find(request);
+}
+
+static bool find_by_mark(struct s3_request *request)
+{
+    struct file_bucket_probe *probe = &request->probe;
+    enum bucket_mark mark = edge_bucket_mark(request->edge, probe->base.bucket);
+
+    probe->is_bucket = mark == BUCKET_YES;
+    if (mark != BUCKET_UNSET)
+        return request->after_find(request);
+    probe->rule = edge_bucket_rule(request->edge, probe->base.bucket);
+    file_bucket_probe_start(probe);
+    return s3_run(request, &probe->base.flow, find_probed);
+}
+
+static bool find_caught_up(struct flow *flow, const struct result *result)
 {
     struct s3_request *request = (struct s3_request *)flow;
 
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return s3_op_failed(request, result);
-    return s3_has_bucket(request) && admit_versioning(request);
+    return find_by_mark(request);
 }
 
 /* This peer may not know of a new bucket yet. A quorum read makes it catch up. */
+bool s3_find_bucket(struct s3_request *request, struct slice name, s3_stage *then)
+{
+    request->after_find = then;
+    request->probe.base.bucket = name;
+    return edge_is_strong(request->edge, name)
+               ? find_by_mark(request)
+               : s3_run_op(request, find_caught_up, OP_GET, name, slice_text(FILE_CORS_KEY));
+}
+
+static bool admit_is_bucket(struct s3_request *request)
+{
+    return request->probe.is_bucket ||
+           s3_fail(request, S3_NoSuchBucket,
+                   "there is no such bucket; `gossamer namespaces set NAME bucket=true` turns an "
+                   "existing namespace into one");
+}
+
+static bool admit_source_found(struct s3_request *request)
+{
+    return admit_is_bucket(request) && admit_versioning(request);
+}
+
+static bool admit_found(struct s3_request *request)
+{
+    return admit_is_bucket(request) &&
+           (request->source_bucket.size > 0
+                ? s3_find_bucket(request, request->source_bucket, admit_source_found)
+                : admit_versioning(request));
+}
+
 bool s3_check_bucket(struct s3_request *request, s3_stage *then)
 {
     request->after_check = then;
-    if (s3_knows_buckets(request))
-        return admit_versioning(request);
-    return s3_run_op(request, admit_probed, OP_GET, request->bucket, slice_text(FILE_CORS_KEY));
+    return s3_find_bucket(request, request->bucket, admit_found);
 }

@@ -1,5 +1,7 @@
-/* s3_bucket.c: lists, creates, describes and deletes buckets. Every strong namespace is one. */
+/* s3_bucket.c: lists, creates, describes and deletes buckets. */
 #include "s3_impl.h"
+
+#define PROBES_MAX 64u /* namespaces without a mark that one ListBuckets examines */
 
 /* --- ListBuckets */
 
@@ -17,7 +19,7 @@ static bool buckets_listed(struct flow *flow, const struct result *result)
     for (i = 0; i < result->spaces.count; i++) {
         struct slice name = result->spaces.items[i].name;
 
-        if (!edge_is_strong(request->edge, name) || !s3_key_covers(&request->access, name) ||
+        if (!edge_is_bucket(request->edge, name) || !s3_key_covers(&request->access, name) ||
             !slice_has_prefix(name, request->list.prefix) || slice_compare(name, last) <= 0)
             continue;
         if (count++ == request->list.limit)
@@ -34,13 +36,38 @@ static bool buckets_listed(struct flow *flow, const struct result *result)
     return false;
 }
 
+/* Examines the next namespace in request->folders, and lists the buckets after the last. */
+static bool buckets_probe(struct s3_request *request)
+{
+    const struct label *names = (const struct label *)(const void *)request->folders.data;
+
+    return request->index < request->folders.size / sizeof *names
+               ? s3_find_bucket(request, label_slice(&names[request->index++]), buckets_probe)
+               : s3_run_op(request, buckets_listed, OP_SPACE_LIST, SLICE_NONE, SLICE_NONE);
+}
+
+static bool buckets_find_unmarked(struct flow *flow, const struct result *result)
+{
+    struct s3_request *request = (struct s3_request *)flow;
+
+    array_each (const struct result_space, space, result->spaces.items, result->spaces.count) {
+        struct label name = label_make(space->name);
+
+        if (edge_bucket_mark(request->edge, space->name) == BUCKET_UNSET &&
+            s3_key_covers(&request->access, space->name) &&
+            request->folders.size < PROBES_MAX * sizeof name)
+            s3_add(&request->folders, slice_of(&name, sizeof name));
+    }
+    return request->folders.size > 0 ? buckets_probe(request) : buckets_listed(flow, result);
+}
+
 bool s3_list_buckets(struct s3_request *request)
 {
     if (!s3_list_params(request, "max-buckets"))
         return false;
     if (!s3_find(&request->params, "max-buckets"))
         request->list.limit = UINT32_MAX; /* older clients know no pages of buckets */
-    return s3_run_op(request, buckets_listed, OP_SPACE_LIST, SLICE_NONE, SLICE_NONE);
+    return s3_run_op(request, buckets_find_unmarked, OP_SPACE_LIST, SLICE_NONE, SLICE_NONE);
 }
 
 /* --- CreateBucket */
@@ -83,10 +110,11 @@ static bool bucket_probed(struct flow *flow, const struct result *result)
                          "the bucket is in use; PutObjectLockConfiguration can lock it");
 }
 
-static bool bucket_created(struct s3_request *request)
+static bool bucket_found(struct s3_request *request)
 {
-    if (!s3_succeeded(request, &request->single))
-        return false;
+    if (!request->probe.is_bucket)
+        return s3_fail(request, S3_BucketAlreadyExists,
+                       "this name belongs to a namespace that is not a bucket; choose another one");
     s3_put_header(request, "Location: /", request->bucket);
     if (!s3_is(s3_get(&request->headers, "x-amz-bucket-object-lock-enabled"), "true"))
         return bucket_tag(request);
@@ -94,6 +122,12 @@ static bool bucket_created(struct s3_request *request)
     request->transfer.flow.op.list =
         (struct op_list){.after = slice_text(FILE_RESERVED "\xff"), .limit = 1};
     return true;
+}
+
+static bool bucket_created(struct s3_request *request)
+{
+    return s3_succeeded(request, &request->single) &&
+           s3_find_bucket(request, request->bucket, bucket_found);
 }
 
 /* Replaces the request's document with the one that PutBucketTagging would send. */
@@ -131,8 +165,10 @@ bool s3_create_bucket(struct s3_request *request)
         return false;
     if (s3_is(s3_get(&request->headers, "x-amz-acl"), "public-read"))
         return s3_fail(request, S3_NotImplemented, "a new bucket is private until it has a policy");
+    if (edge_bucket_is_reserved(request->edge, request->bucket))
+        return s3_find_bucket(request, request->bucket, bucket_found);
     s3_prepare(request, &request->single);
-    file_bucket_create(&request->single);
+    file_bucket_create(&request->single, BUCKET_YES);
     return s3_run(request, &request->single.flow, bucket_created);
 }
 

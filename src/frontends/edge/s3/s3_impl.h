@@ -189,12 +189,14 @@ struct s3_request {
     /* The flow that is running, and the stage that follows it. */
     struct flow *inner;
     s3_stage *then, *after_open; /* the second follows s3_upload_open, or a deletion */
+    s3_stage *after_find;        /* follows s3_find_bucket */
     s3_stage *after_check;       /* follows s3_check_bucket */
     s3_stage *after_setting;     /* follows s3_setting_read */
     struct file_flow single;     /* for a single op, or the creation of a bucket */
     struct file_write write;
     struct edge_download download;
     struct file_list list;
+    struct file_bucket_probe probe;
     struct file_bucket_delete deletion;
     struct file_versioning versioning;
     struct file_version_list versions;
@@ -246,8 +248,7 @@ bool s3_run(struct s3_request *request, struct flow *flow, s3_stage *then);
 /* s3_run_op prepares one op at a quorum. `step` gets its result, with the request as the flow. */
 bool s3_run_op(struct s3_request *request, flow_step *step, enum op_kind kind, struct slice ns,
                struct slice key);
-/* Both return whether this peer knows the request's buckets. s3_has_bucket also sets the error. */
-bool s3_knows_buckets(const struct s3_request *request);
+/* s3_has_bucket fails if a bucket of an admitted request has ceased to be one. */
 bool s3_has_bucket(struct s3_request *request);
 /* s3_setting_read reads a key of the bucket into request->setting, and continues with `then`. */
 bool s3_setting_read(struct s3_request *request, const char *key, s3_stage *then);
@@ -263,6 +264,8 @@ bool s3_op_failed(struct s3_request *request, const struct result *result);
 s3_stage s3_write_done;
 
 /* --- s3_admit.c */
+/* s3_find_bucket sets probe.is_bucket for a namespace, and continues with `then`. */
+bool s3_find_bucket(struct s3_request *request, struct slice name, s3_stage *then);
 /* s3_check_bucket continues with `then` if the bucket exists, and reads its versioning first. */
 bool s3_check_bucket(struct s3_request *request, s3_stage *then);
 

@@ -224,9 +224,7 @@ static bool lock_versioning_read(struct s3_request *request)
         return false;
     if (versioning->base.is_locked)
         return request->after_open(request);
-    /* No bucket name has an underscore, but an application's other namespaces do. */
-    if (edge_bucket_serves_clients(request->edge, request->bucket) ||
-        memchr(request->bucket.data, '_', request->bucket.size))
+    if (edge_bucket_serves_clients(request->edge, request->bucket))
         return s3_fail(request, S3_AccessDenied,
                        "this namespace belongs to the clients of another API");
     if (versioning->is_protected || app_s3_token(request->signature.key_id) != 0)

@@ -9,6 +9,7 @@ static void request_close(struct edge_transfer *transfer)
     struct s3_request *request = (struct s3_request *)transfer;
 
     file_flow_close(&request->single);
+    file_flow_close(&request->probe.base);
     file_write_close(&request->write);
     file_read_close(&request->download.read);
     file_flow_close(&request->list.base);
@@ -164,16 +165,11 @@ bool s3_run_op(struct s3_request *request, flow_step *step, enum op_kind kind, s
                                                      .key = key}});
 }
 
-bool s3_knows_buckets(const struct s3_request *request)
-{
-    return edge_is_strong(request->edge, request->bucket) &&
-           (request->source_bucket.size == 0 ||
-            edge_is_strong(request->edge, request->source_bucket));
-}
-
 bool s3_has_bucket(struct s3_request *request)
 {
-    return s3_knows_buckets(request) ||
+    return (edge_bucket_mark(request->edge, request->bucket) != BUCKET_NO &&
+            (request->source_bucket.size == 0 ||
+             edge_bucket_mark(request->edge, request->source_bucket) != BUCKET_NO)) ||
            s3_fail(request, S3_NoSuchBucket, "there is no such bucket");
 }
 

@@ -50,6 +50,13 @@ static size_t make_request(const struct example *example)
     return (size_t)(strstr(text, "\r\n\r\n") + 4 - text);
 }
 
+static enum bucket_mark is_bucket(void *context, struct slice ns)
+{
+    (void)context;
+    (void)ns;
+    return BUCKET_YES;
+}
+
 static bool is_strong(void *context, struct slice ns)
 {
     (void)context, (void)ns;
@@ -68,6 +75,7 @@ static bool upload(struct prng *rng, char response[1024])
 
     client_open(&client, NULL);
     client.edge->config.ordered = is_strong;
+    client.edge->config.bucket = is_bucket;
     edge_set_wall(client.edge, SIGNED_MS);
     client_connect(&client, LISTENER_S3);
     for (size_t at = 0, piece; at < size; at += piece) {
