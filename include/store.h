@@ -37,6 +37,7 @@ struct store_row {
     bool may_use_reserve; /* a tombstone, a repair: written though the disk is nearly full */
     bool adds_data;       /* with may_use_reserve: it must leave space for later deletes */
     bool is_dependent;    /* it builds on a write that is still queued; see store_is_dependent */
+    bool is_purge;        /* the engine must soon erase what it replaces from its files */
     uint32_t full_size;   /* not 0: `value` is the head of a record of this size (is_brief) */
     uint32_t replaced;    /* bytes of the row that this one replaces or deletes; 0: unknown */
     struct slice key;

@@ -245,8 +245,10 @@ static size_t host_commit_size(const struct store_row *row)
 /* Keeps a row until it is written: a value that is a blob stays where it is. */
 static void host_commit_keep(struct store_row *kept, const struct store_row *row, uint8_t **at)
 {
-    *kept = (struct store_row){
-        .family = row->family, .is_delete = row->is_delete, .replaced = row->replaced};
+    *kept = (struct store_row){.family = row->family,
+                               .is_delete = row->is_delete,
+                               .is_purge = row->is_purge,
+                               .replaced = row->replaced};
     kept->key = host_commit_copy(at, row->key);
     if (row->is_delete)
         return;

@@ -31,6 +31,8 @@ struct host_reclaim {
     _Atomic uint64_t deleted;      /* bytes by which rows shrank since the last pass */
     _Atomic uint64_t replaced;     /* bytes of rows that were deleted or overwritten since then */
     uint64_t saved;                /* commit thread: `deleted` as the store has it */
+    _Atomic uint64_t purges;       /* rows with is_purge since the last pass that erased them */
+    bool is_purge_saved;           /* commit thread: the store records that there are some */
     _Atomic uint64_t blobs_added;  /* bytes of blobs replaced since the last collection */
     uint64_t blobs_left;           /* reclaim thread: blob garbage that the last collection left */
     _Atomic uint64_t logged;       /* bytes written to the log since it was last trimmed */
@@ -207,6 +209,7 @@ struct host_reclaim_state {
     uint64_t deleted, replaced; /* as above */
     uint64_t size;              /* of the store's tables and blob files */
     bool is_low;                /* the disk is full, or nearly so */
+    uint64_t purges;            /* rows */
 };
 
 /* host_rocks_reclaim_is_due returns whether a pass would free enough to be worth its cost. */

@@ -19,6 +19,7 @@
 
 #define MIB (UINT64_C(1) << 20)
 #define DELETED_KEY "deleted" /* beside the seal row; older versions ignore it */
+#define PURGED_KEY "purged"   /* one byte: a purge awaits its pass */
 #define DELETED_MIN (4 * MIB)
 #define DELETED_PART 16u      /* a pass is due when this part of the store was deleted */
 #define LOW_GAIN_MIN MIB      /* on a full disk, this much is worth a pass */
@@ -66,6 +67,8 @@ void host_rocks_reclaim_count(struct host_rocks *rocks, const struct store_row *
     else if (row->replaced > size)
         reclaim->deleted += row->replaced - size;
     reclaim->written += size;
+    if (row->is_purge)
+        reclaim->purges++;
     if (row->replaced > 0)
         reclaim->replaced += row->replaced;
 }
@@ -75,6 +78,12 @@ void host_rocks_reclaim_save(struct host_rocks *rocks)
     uint64_t deleted = rocks->reclaim.deleted;
     uint8_t number[8];
 
+    if (rocks->reclaim.is_purge_saved != (rocks->reclaim.purges > 0)) {
+        rocks->reclaim.is_purge_saved ^= true;
+        rocksdb_writebatch_put_cf(rocks->settings.batch, rocks->families[FAMILY_DEFAULT],
+                                  PURGED_KEY, sizeof PURGED_KEY - 1,
+                                  rocks->reclaim.is_purge_saved ? "1" : "0", 1);
+    }
     if (deleted / MIB == rocks->reclaim.saved / MIB)
         return;
     rocks->reclaim.saved = deleted;
@@ -87,7 +96,8 @@ bool host_rocks_reclaim_is_due(const struct host_reclaim_state *state)
 {
     if (state->is_low)
         return state->replaced >= LOW_GAIN_MIN;
-    return state->deleted >= DELETED_MIN && state->deleted >= state->size / DELETED_PART;
+    return state->purges > 0 ||
+           (state->deleted >= DELETED_MIN && state->deleted >= state->size / DELETED_PART);
 }
 
 /* --- measuring */
@@ -119,6 +129,7 @@ static struct host_reclaim_state reclaim_state(struct host_rocks *rocks)
     return (struct host_reclaim_state){
         .deleted = rocks->reclaim.deleted,
         .replaced = rocks->reclaim.replaced,
+        .purges = rocks->reclaim.purges,
         .size = reclaim_property(rocks, STORE_OBJ, "rocksdb.live-sst-files-size") +
                 reclaim_property(rocks, STORE_IDX, "rocksdb.live-sst-files-size") +
                 reclaim_property(rocks, STORE_OBJ, "rocksdb.live-blob-file-size"),
@@ -230,7 +241,8 @@ static bool reclaim_has_blob_garbage(struct host_rocks *rocks, bool is_thorough)
     struct host_reclaim_state state = reclaim_state(rocks);
 
     state.deleted = state.replaced = reclaim_blob_garbage(rocks);
-    return is_thorough ? host_rocks_reclaim_is_due(&state)
+    /* After a purge, any garbage may be the purged value. */
+    return is_thorough ? state.deleted > 0 && host_rocks_reclaim_is_due(&state)
                        : state.replaced > state.size / COLLECTED_PART;
 }
 
@@ -283,6 +295,9 @@ void host_rocks_reclaim_pass(struct host_rocks *rocks)
 {
     struct host_reclaim_state state = reclaim_state(rocks);
 
+    /* The rows that have been counted may be in a batch that is still being written. */
+    pthread_mutex_lock(&rocks->writing);
+    pthread_mutex_unlock(&rocks->writing);
     if (host_rocks_free_space(rocks) < HOST_FLUSH_SPACE)
         return;
     reclaim_flush(rocks, true);
@@ -295,6 +310,8 @@ void host_rocks_reclaim_pass(struct host_rocks *rocks)
         return; /* it may have been cancelled: the next start repeats it */
     rocks->reclaim.deleted -= state.deleted;
     rocks->reclaim.replaced -= state.replaced;
+    if (!state.is_low && !reclaim_state(rocks).is_low) /* else blob files may have been left */
+        rocks->reclaim.purges -= state.purges;
 }
 
 /* --- the thread */
@@ -396,6 +413,12 @@ enum status host_rocks_reclaim_start(struct host_rocks *rocks)
         pin.value.size == sizeof reclaim->saved)
         reclaim->saved = bytes_load_u64(pin.value.data);
     host_rocks_release(rocks, &pin);
+    row.key = slice_text(PURGED_KEY);
+    reclaim->is_purge_saved =
+        host_rocks_get_by(rocks, rocks->settings.read_blocking, &row, &pin) == STATUS_OK &&
+        slice_equal(pin.value, slice_text("1"));
+    host_rocks_release(rocks, &pin);
+    reclaim->purges = reclaim->is_purge_saved;
     reclaim->deleted = reclaim->saved;
     reclaim->replaced = LOW_GAIN_MIN; /* unknown: a disk that is or becomes full gets one pass */
     reclaim->logged = 0;

@@ -190,6 +190,10 @@ static void write_rows(const struct node_write *write, const struct node_task *t
                                  .key = row_key,
                                  .value = blob_slice(write->record),
                                  .blob = write->record};
+    /* The collector of files purges their chunks all the time. A user's purge ends with the file.
+     */
+    rows[0].is_purge =
+        crdt_object_is_purged(object) && !slice_has_prefix(task->op.key, slice_text(FILE_RESERVED));
     write_reserve(task, object, &rows[0]);
     if (out->own_count > 1) {
         uint64_t gone = crdt_object_gone(object);

@@ -1,5 +1,6 @@
 /* host_rocks_reclaim_test.c: deleted rows give their disk space back. */
 #include <dirent.h>
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -91,6 +92,55 @@ static void has_a_quarter(struct host_rocks *rocks, uint32_t size)
     }
 }
 
+static bool has_text_on_disk(const struct host_rocks *rocks, const char *text)
+{
+    static char bytes[2 * DATA];
+    DIR *files = opendir(rocks->database);
+    const struct dirent *file;
+    bool is_found = false;
+
+    while (!is_found && (file = readdir(files))) {
+        int fd = openat(dirfd(files), file->d_name, O_RDONLY | O_CLOEXEC);
+        ssize_t size = read(fd, bytes, sizeof bytes);
+
+        is_found = size > 0 && memmem(bytes, (size_t)size, text, strlen(text));
+        close(fd);
+    }
+    closedir(files);
+    return is_found;
+}
+
+/* The value is in a table, or in a blob file that is nearly all live. */
+TEST(test_a_purged_value_leaves_the_files_even_after_a_restart)
+{
+    for (size_t size = 100; size <= 4000; size *= 40) {
+        static const char secret[4000] = "a leaked secret";
+        struct store_row row = {
+            .family = STORE_OBJ, .key = slice_text("key"), .value = slice_of(secret, size)};
+        char directory[SCRATCH_SIZE];
+        struct host_rocks *rocks;
+
+        scratch_make(directory);
+        rocks = opened(directory, 0);
+        change(rocks, 65536, false);
+        assert_int_equal(host_rocks_ports(rocks).apply(rocks, &row, 1), STATUS_OK);
+        host_rocks_reclaim_pass(rocks);
+        row.value = slice_text("tombstone");
+        row.is_purge = true;
+        assert_int_equal(host_rocks_ports(rocks).apply(rocks, &row, 1), STATUS_OK);
+        assert_true(has_text_on_disk(rocks, secret));
+        host_rocks_close(rocks);
+        rocks = opened(directory, 1);
+        for (unsigned tries = 0; rocks->reclaim.purges > 0; tries++) {
+            assert_true(tries < 2000);
+            usleep(10000);
+        }
+        assert_false(has_text_on_disk(rocks, secret));
+        host_rocks_close(rocks);
+        scratch_remove(directory);
+    }
+}
+
 /* Values in tables, then in a blob file that keeps some live ones. A restart comes in between. */
 TEST(test_a_pass_frees_what_was_deleted)
 {
@@ -167,7 +217,7 @@ TEST(test_a_row_that_is_rewritten_and_then_deleted_counts_as_deleted)
 static bool is_due(uint64_t deleted, uint64_t replaced, uint64_t size, bool is_low)
 {
     return host_rocks_reclaim_is_due(
-        &(struct host_reclaim_state){deleted * MIB, replaced * MIB, size * MIB, is_low});
+        &(struct host_reclaim_state){deleted * MIB, replaced * MIB, size * MIB, is_low, 0});
 }
 
 TEST(test_a_pass_is_due_when_it_frees_enough)
