@@ -31,7 +31,7 @@ bool jsonscan_next(struct jsonscan *scan);
 /* jsonscan_is_valid returns whether the text is one JSON value of any type. */
 bool jsonscan_is_valid(struct slice text);
 /* jsonscan_is_decimal returns whether the text is a number as programs print it, and is unlikely to
- * be an identifier such as 007, 1e5 or one of 20 digits. */
+ * be an identifier such as 007, 1e5 or an integer beyond 64 bits. */
 bool jsonscan_is_decimal(struct slice text);
 /* jsonscan_unquote decodes a scanned string into `into`, which has space for `quoted.size` bytes.
  * A string without escapes is not copied. An unpaired surrogate becomes U+FFFD. */

@@ -267,6 +267,9 @@ bool jsonscan_is_decimal(struct slice text)
             return false;
         *(text.data[i] == '.' ? &points : &digits) += 1;
     }
+    if (digits == DIGITS_MAX + 1 && text.size == digits + (text.data[0] == '-'))
+        return memcmp(text.data + text.size - digits, "9223372036854775807", digits) <= 0 &&
+               jsonscan_is_valid(text);
     return digits > 0 && digits <= (points ? REAL_DIGITS_MAX : DIGITS_MAX) &&
            jsonscan_is_valid(text);
 }

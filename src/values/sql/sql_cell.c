@@ -18,6 +18,7 @@
 #define FLAG_HIDDEN 4u
 #define FLAG_NEEDED 8u
 #define FLAG_TEXT 16u
+#define FLAG_CONVERTS 32u
 
 bool sql_cell_put(struct buffer *out, const struct sql_cell *cell)
 {
@@ -112,9 +113,9 @@ uint16_t sql_cell_seen(const struct sql_cell *cell)
     if (text.size > 0 && (text.data[0] == '[' || text.data[0] == '{') && cell_has_escapes(text))
         return SEEN_TEXT | SEEN_WORDS | SEEN_ESCAPED;
     /* Most text begins with a letter, and this runs for every row. */
-    return SEEN_TEXT |
-           (text.size > 0 && text.data[0] <= '9' && sql_is_number(text) ? SEEN_OTHER_NUMBER
-                                                                        : SEEN_WORDS);
+    if (text.size == 0 || text.data[0] > '9' || !sql_is_number(text))
+        return SEEN_TEXT | SEEN_WORDS;
+    return SEEN_TEXT | SEEN_OTHER_NUMBER | (text.data[0] == '0' ? SEEN_CODE : 0);
 }
 
 /* Writes the shortest of 15 to 17 digits that read as the same number, so that a field comes back
@@ -227,7 +228,8 @@ bool sql_source_put(struct buffer *out, const struct sql_source *source,
         write_u8(&writer, (uint8_t)((sql_is_declared(column) ? COLUMN_KNOWN : COLUMN_WATCHED) |
                                     (column->is_hidden ? FLAG_HIDDEN : 0) |
                                     (column->is_needed ? FLAG_NEEDED : 0) |
-                                    (sql_keeps_text(column) ? FLAG_TEXT : 0)));
+                                    (sql_keeps_text(column) ? FLAG_TEXT : 0) |
+                                    (sql_converts_strings(column) ? FLAG_CONVERTS : 0)));
         write_u16(&writer, (uint16_t)strlen(column->name));
         write_slice(&writer, slice_text(column->name));
     }
@@ -263,6 +265,7 @@ bool sql_source_take(struct slice bytes, struct sql_source *source, struct sql_t
         column->is_key = table->count == SQL_KEY + 1;
         column->is_hidden = flags & FLAG_HIDDEN;
         column->is_text = flags & FLAG_TEXT;
+        column->converts = flags & FLAG_CONVERTS;
         column->is_needed = (flags & FLAG_NEEDED) && sql_is_declared(column);
     }
     return reader_is_done(&in) && table->count >= SQL_BUILT_IN;

@@ -19,9 +19,10 @@ static void compare_notice(sqlite3_value *operand, struct slice text)
 
     while (at < text.size && memchr(" +-.", text.data[at], 4))
         at++;
-    if (at < text.size && text.data[at] >= '0' && text.data[at] <= '9' && db &&
-        (engine = sql_engine_of(db)))
-        engine->has_mixed_types = true;
+    if (!db || !(engine = sql_engine_of(db)))
+        return;
+    engine->has_mixed_types |= at < text.size && text.data[at] >= '0' && text.data[at] <= '9';
+    engine->has_compared_words = true;
 }
 
 static struct slice value_text(sqlite3_value *value)

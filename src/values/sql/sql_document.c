@@ -154,9 +154,16 @@ void sql_node_result(sqlite3_context *context, struct sql_document *document, ui
     } else if (kind == 't' || kind == 'f') {
         sqlite3_result_int(context, kind == 't');
     } else if (kind != 'n') {
-        struct sql_cell cell = sql_number_cell(text, &document->engine->has_rounded);
+        uint16_t seen = 0;
+        struct sql_cell cell = sql_number_cell(text, &seen);
 
-        if (cell.type == SQLITE_INTEGER)
+        document->engine->has_rounded |= seen != 0;
+        if (seen & SEEN_HUGE)
+            sqlite3_result_error(context,
+                                 "a JSON function would round an integer beyond 64 bits; the "
+                                 "operator -> returns its digits, which you can CAST AS real",
+                                 -1);
+        else if (cell.type == SQLITE_INTEGER)
             sqlite3_result_int64(context, cell.integer);
         else
             sqlite3_result_double(context, cell.real);

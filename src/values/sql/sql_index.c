@@ -7,6 +7,14 @@
 
 #define NUMBER_SIZE_MAX 400u
 
+/* Stored indexes list an integer of 19 digits under its text as well. */
+bool sql_index_is_number(struct slice text)
+{
+    return jsonscan_is_decimal(text) &&
+           (text.size - (text.data[0] == '-') != 19 || memchr(text.data, '.', text.size) ||
+            memchr(text.data, 'e', text.size));
+}
+
 uint64_t sql_index_text(struct slice text)
 {
     return hash_xxh64(0, text.data, text.size) | 1;
@@ -30,7 +38,7 @@ static void index_value(struct slice value, uint8_t *scratch, sql_index_visit *v
 {
     uint8_t first = value.data[0];
 
-    if (first == '"' && !jsonscan_is_decimal(value = jsonscan_unquote(value, scratch))) {
+    if (first == '"' && !sql_index_is_number(value = jsonscan_unquote(value, scratch))) {
         visit(context, sql_index_text(value));
         if (value.size <= NUMBER_SIZE_MAX && sql_is_number(value))
             visit(context, sql_index_number(sql_real(value)));

@@ -42,9 +42,16 @@ static uint64_t lookup_hash(const struct sql_token *literal)
 {
     if (literal->kind == TOKEN_SYMBOL)
         return sql_index_number(-sql_real(literal[1].text));
-    if (literal->kind == TOKEN_STRING && !jsonscan_is_decimal(literal->name))
+    if (literal->kind == TOKEN_STRING && !sql_index_is_number(literal->name))
         return sql_index_text(literal->name);
     return sql_index_number(sql_real(literal->name));
+}
+
+/* Returns whether a literal is the text of a long integer, which a document may have as a number.
+ */
+static bool literal_is_long(const struct sql_token *literal)
+{
+    return literal->kind == TOKEN_STRING && literal->name.size > 18 && sql_is_number(literal->name);
 }
 
 /* Takes a column that equals one of `count` literals, which are separated by single tokens. */
@@ -52,7 +59,6 @@ static void lookup_column(struct sql_input *input, const struct sql_column *colu
                           const struct sql_token *literal, uint32_t count)
 {
     struct slice field = sql_column_field(column);
-    size_t size = 3 + field.size + 8 * count;
     struct writer out;
 
     if (column == &input->table.columns[SQL_KEY] && !input->has_keys) {
@@ -61,16 +67,21 @@ static void lookup_column(struct sql_input *input, const struct sql_column *colu
             input->has_keys = lookup_key(input, literal);
         return;
     }
-    out = buffer_writer(&input->terms, size);
+    out = buffer_writer(&input->terms, 3 + field.size + 16 * count);
     if (column < &input->table.columns[SQL_BUILT_IN] || field.size > UINT8_MAX || !out.data)
         return;
     write_u8(&out, (uint8_t)field.size);
     for (size_t i = 0; i < field.size; i++)
         write_u8(&out, text_lower(field.data[i]));
-    write_u16(&out, (uint16_t)count);
-    for (; count > 0; count--, literal = literal_end(literal) + 1)
+    write_u16(&out, 0);
+    for (; count > 0; count--, literal = literal_end(literal) + 1) {
         write_u64(&out, lookup_hash(literal));
-    input->terms.size += size;
+        if (literal_is_long(literal))
+            write_u64(&out, sql_index_number(sql_real(literal->name)));
+    }
+    write_u16(&(struct writer){.data = out.data + 1 + field.size, .capacity = 2},
+              (uint16_t)((out.size - 3 - field.size) / 8));
+    input->terms.size += out.size;
 }
 
 static void lookup_condition(struct sql_input *input, const struct sql_token *from,

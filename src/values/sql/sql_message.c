@@ -141,7 +141,7 @@ static struct suggestion suggestion_of_column(const struct sql_plan *plan, struc
         const struct sql_table *table = &plan->inputs[t].table;
 
         for (uint32_t i = 0; i < table->count; i++)
-            if (i != SQL_FIELDS && table->columns[i].state != COLUMN_WATCHED &&
+            if (i != SQL_FIELDS && i != SQL_META && table->columns[i].state != COLUMN_WATCHED &&
                 table->columns[i].name[0] != '$' && !table->columns[i].is_absent)
                 suggestion_consider(&suggestion, slice_text(table->columns[i].name));
     }
@@ -251,11 +251,15 @@ static bool column_meets_digits(const struct sql_plan *plan, const struct sql_co
     return false;
 }
 
-/* Returns whether a field of hashes was read in a form that the statement may not mean. */
+/* Returns whether numeric strings were read in a form that the statement may not mean. */
 static bool column_is_misread(const struct sql_plan *plan, const struct sql_column *column)
 {
-    if (!(column->seen & SEEN_IN_HASH))
+    bool is_in_hash = column->seen & SEEN_IN_HASH;
+
+    if (!(column->seen & (SEEN_IN_HASH | SEEN_QUOTED)))
         return false;
+    if (!is_in_hash && !sql_converts_strings(column))
+        return column->uses & USE_NUMBER;
     if ((column->uses & USE_RANGE_OF_TEXT) ||
         (sql_needs_text(column) && (column->seen & SEEN_NUMBER)))
         return true;
@@ -266,26 +270,73 @@ static bool column_is_misread(const struct sql_plan *plan, const struct sql_colu
            ((column->uses & (NEEDS_NUMBER | USE_CHARACTERS)) && (column->seen & SEEN_OTHER_NUMBER));
 }
 
+/* Returns whether reading such strings as text gives the result that the statement means. Outside
+ * hashes, a column that also has codes or words is sorted as text. */
+static bool column_may_be_text(const struct sql_column *column)
+{
+    if (sql_keeps_text(column) || (column->uses & USE_NUMBER))
+        return false;
+    if (column->seen & SEEN_IN_HASH)
+        return !(column->uses & MAY_NEED_NUMBER);
+    return !(column->uses & USE_ORDER) || (column->uses & (USE_RANGE_OF_TEXT | USE_NEAR_TEXT)) ||
+           (column->seen & (SEEN_CODE | SEEN_WORDS));
+}
+
+static bool column_refuse(const struct sql_table *table, const struct sql_column *column,
+                          struct sql_error *error)
+{
+    if (column == &table->columns[SQL_VALUE])
+        (void)snprintf(error->hint, sizeof(error->hint),
+                       "write value || '' for the stored text, or value + 0 for the number");
+    else
+        (void)snprintf(error->hint, sizeof(error->hint),
+                       "write value ->> '$.\"%.32s\"' for the stored text; for the number, write "
+                       "\"%.32s\" + 0 and compare it with numbers without quotes",
+                       sql_column_field(column).data, column->name);
+    return sql_fail(error, STATUS_BAD,
+                    "%s.%s has numbers in %s, and it is unclear whether the statement means them "
+                    "as numbers or as text",
+                    table->name, column->name, column->seen & SEEN_IN_HASH ? "hashes" : "strings");
+}
+
+/* Returns whether the statement depends on digits that an integer has lost as a real. */
+static bool column_needs_digits(const struct sql_column *column)
+{
+    return (column->seen & SEEN_HUGE) &&
+           ((column->uses & (USE_RETURNED | USE_CHARACTERS)) ||
+            ((column->uses & NEEDS_NUMBER) && !(column->uses & USE_ORDER)));
+}
+
+/* Returns whether a condition such as `price > 100` has met words among numeric strings. SQLite
+ * takes them for greater than every number. */
+static bool column_ranks_words(const struct sql_input *input, const struct sql_column *column)
+{
+    return input->counts[COUNT_WORDS] > 0 && (column->seen & (SEEN_IN_HASH | SEEN_QUOTED)) &&
+           (column->seen & SEEN_WORDS) && (column->uses & USE_NUMBER) && (column->uses & USE_ORDER);
+}
+
 bool sql_check_types(struct sql_plan *plan, bool may_repeat, struct sql_error *error)
 {
     bool is_ok = true;
 
-    for (struct sql_input *input = plan->inputs; input < plan->inputs + plan->input_count;
-         input++) {
+    array_each (struct sql_input, input, plan->inputs, plan->input_count) {
         array_each (struct sql_column, column, input->table.columns, input->table.count) {
-            if (!column_is_misread(plan, column))
-                continue;
-            if (!may_repeat || sql_keeps_text(column) || (column->uses & MAY_NEED_NUMBER)) {
-                (void)snprintf(
-                    error->hint, sizeof(error->hint),
-                    "write value ->> '$.\"%.32s\"' for the stored text; for the number, write "
-                    "\"%.32s\" + 0 and compare it with numbers without quotes",
-                    sql_column_field(column).data, column->name);
+            bool needs_digits = column_needs_digits(column);
+
+            if (needs_digits && (!may_repeat || (column->uses & MAY_NEED_NUMBER)))
                 return sql_fail(error, STATUS_BAD,
-                                "%s.%s has numbers in hashes, and it is unclear whether the "
-                                "statement means them as numbers or as text",
+                                "%s.%s has integers beyond 64 bits, which this statement would "
+                                "round; value -> '$.\"FIELD\"' is their exact text",
                                 input->table.name, column->name);
-            }
+            if (column_ranks_words(input, column))
+                return sql_fail(error, STATUS_BAD,
+                                "%s.%s has both numbers and other text, which would count as "
+                                "greater; put typeof(\"%s\") <> 'text' first in the condition",
+                                input->table.name, column->name, column->name);
+            if (!needs_digits && !column_is_misread(plan, column))
+                continue;
+            if (!may_repeat || !column_may_be_text(column))
+                return column_refuse(&input->table, column, error);
             column->is_text = true;
             column->seen = 0;
             is_ok = false;
@@ -314,13 +365,14 @@ static const char *column_fault(const struct sql_plan *plan, const struct sql_co
                "AS numeric";
     if ((column->seen & SEEN_TEXT) && (column->uses & as_number))
         return "text, but is compared with a number; all text counts as greater";
-    if ((column->seen & SEEN_IN_HASH) && (column->seen & SEEN_WORDS) && (column->uses & USE_ORDER))
+    if ((column->seen & (SEEN_IN_HASH | SEEN_QUOTED)) && (column->seen & SEEN_WORDS) &&
+        (column->uses & USE_ORDER))
         return "numbers and text, and all text counts as greater, even if it is empty";
     if ((column->seen & SEEN_WORDS) && (column->uses & USE_ARITHMETIC))
         return "text that is not a number; a calculation uses only its leading digits, so that "
                "'1,234' counts as 1 and 'n/a' as 0";
     if ((column->seen & SEEN_LOSSY) && (column->uses & (USE_RETURNED | USE_UNKNOWN)))
-        return "strings in hashes that this statement reads as numbers, so that 1.10 is returned "
+        return "strings that this statement reads as numbers, so that 1.10 is returned "
                "as 1.1; select value ->> '$.\"FIELD\"' for the stored text";
     if (column->seen & SEEN_ROUNDED)
         return "numbers of more than 17 digits, which are rounded; value -> '$.\"FIELD\"' is their "
@@ -459,7 +511,7 @@ bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, 
     static const char *const TEXTS[COUNT_MIXED] = {
         [COUNT_SIBLINGS] = "with concurrent values, of which the newest was used",
         [COUNT_PLAIN] = "whose value is not a JSON object, so that all fields are NULL",
-        [COUNT_UNLISTED] = "with fields that SELECT * does not show; name them, or select `value`",
+        [COUNT_UNLISTED] = "with fields for which SELECT * has no column; they are in `value`",
         [COUNT_SHADOWED] = "with a field that has the name of a built-in column; to read it, write",
         [COUNT_AMBIGUOUS] =
             "with several fields for one column, whose names differ at most in case"};

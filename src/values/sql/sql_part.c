@@ -31,6 +31,7 @@ struct sql_extractor *sql_extractor_new(const struct sql_space *space,
     buffer_init(&x->name, KEY_SIZE_MAX);
     buffer_init(&x->scratch, SQL_VALUE_MAX);
     buffer_init(&x->names, SQL_VALUE_MAX);
+    buffer_init(&x->meta, SQL_VALUE_MAX);
     sql_json_init(&x->json);
     return x;
 }
@@ -44,6 +45,7 @@ void sql_extractor_delete(struct sql_extractor *x)
     buffer_close(&x->name);
     buffer_close(&x->scratch);
     buffer_close(&x->names);
+    buffer_close(&x->meta);
     sql_json_close(&x->json);
     free(x);
 }
@@ -135,13 +137,13 @@ static bool number_is_long(struct slice text)
     return false;
 }
 
-static struct sql_cell field_real(struct sql_column *column, struct slice text)
+static bool number_is_integer(struct slice text)
 {
-    column->seen |= number_is_long(text) ? SEEN_ROUNDED : 0;
-    return (struct sql_cell){.type = SQLITE_FLOAT, .real = sql_real(text)};
+    return !memchr(text.data, '.', text.size) && !memchr(text.data, 'e', text.size) &&
+           !memchr(text.data, 'E', text.size);
 }
 
-static struct sql_cell field_number(struct sql_column *column, struct slice text)
+struct sql_cell sql_number_cell(struct slice text, uint16_t *seen)
 {
     bool is_negative = text.data[0] == '-';
     uint64_t number = 0, most = (uint64_t)INT64_MAX + is_negative;
@@ -149,21 +151,15 @@ static struct sql_cell field_number(struct sql_column *column, struct slice text
     for (size_t i = is_negative; i < text.size; i++) {
         unsigned digit = text.data[i] - (unsigned)'0';
 
-        if (digit > 9 || number > most / 10 || number * 10 + digit > most)
-            return field_real(column, text);
+        if (digit > 9 || number > most / 10 || number * 10 + digit > most) {
+            if (number_is_long(text))
+                *seen |= number_is_integer(text) ? SEEN_ROUNDED | SEEN_HUGE : SEEN_ROUNDED;
+            return (struct sql_cell){.type = SQLITE_FLOAT, .real = sql_real(text)};
+        }
         number = number * 10 + digit;
     }
     return (struct sql_cell){.type = SQLITE_INTEGER,
                              .integer = (int64_t)(is_negative ? 0 - number : number)};
-}
-
-struct sql_cell sql_number_cell(struct slice number, bool *has_rounded)
-{
-    struct sql_column column = {0};
-    struct sql_cell cell = field_number(&column, number);
-
-    *has_rounded |= (column.seen & SEEN_ROUNDED) != 0;
-    return cell;
 }
 
 /* Returns whether the number of a decimal may be written in another way. SQLite writes a real with
@@ -181,32 +177,42 @@ static bool decimal_is_lossy(struct slice text)
            slice_has_prefix(digits, slice_text("0.0000"));
 }
 
-/* Converts the JSON text of a field as SQLite's ->> operator does. Hashes and maps can store a
- * number only as a string. */
-static struct sql_cell field_cell(struct sql_extractor *x, uint32_t column)
+/* Reads a string that is a plain decimal as a number, unless the statement needs its text. */
+static struct sql_cell string_cell(struct sql_column *column, struct slice text, bool is_in_hash)
 {
-    struct slice text = x->fields[column];
+    if (!jsonscan_is_decimal(text))
+        return sql_cell_text(text);
+    column->seen |= is_in_hash ? SEEN_IN_HASH : SEEN_QUOTED;
+    if (is_in_hash ? column->is_text : !column->converts)
+        return sql_cell_text(text);
+    column->seen |= decimal_is_lossy(text) ? SEEN_LOSSY : 0;
+    return sql_number_cell(text, &column->seen);
+}
+
+/* Converts the JSON text of a field as SQLite's ->> operator does, except for numeric strings. An
+ * integer beyond 64 bits keeps its digits as text if the statement needs no number. */
+static struct sql_cell field_cell(struct sql_extractor *x, uint32_t index)
+{
+    struct sql_column *column = &x->table->columns[index];
+    struct slice text = x->fields[index];
     uint8_t first = text.size > 0 ? text.data[0] : 'n', *scratch = x->scratch.data;
+    struct sql_cell number;
+    uint16_t seen = 0;
 
-    if (first == '"' && (x->winner.kind == CRDT_MAP || x->winner.kind == CRDT_REDIS) &&
-        jsonscan_is_decimal(slice_of(text.data + 1, text.size - 2))) {
-        struct slice decimal = slice_of(text.data + 1, text.size - 2);
-
-        x->table->columns[column].seen |= SEEN_IN_HASH;
-        if (!x->table->columns[column].is_text) {
-            x->table->columns[column].seen |= decimal_is_lossy(decimal) ? SEEN_LOSSY : 0;
-            return field_number(&x->table->columns[column], decimal);
-        }
-    }
     if (first == '"')
-        return sql_cell_text(jsonscan_unquote(text, scratch));
+        return string_cell(column, jsonscan_unquote(text, scratch),
+                           x->winner.kind == CRDT_MAP || x->winner.kind == CRDT_REDIS);
     if (first == '{' || first == '[')
         return sql_cell_text(slice_of(scratch, jsonscan_minify(text, scratch)));
     if (first == 'n')
         return (struct sql_cell){.type = SQLITE_NULL};
     if (first == 't' || first == 'f')
         return (struct sql_cell){.type = SQLITE_INTEGER, .integer = first == 't'};
-    return field_number(&x->table->columns[column], text);
+    number = sql_number_cell(text, &seen);
+    if ((seen & SEEN_HUGE) && column->is_text)
+        return sql_cell_text(text);
+    column->seen |= seen;
+    return number;
 }
 
 /* --- documents */
@@ -234,7 +240,7 @@ static struct sql_cell document_cell(struct sql_extractor *x, uint32_t column,
     case SQL_KEY:
         return sql_cell_text(keyname_key(buffer_slice(&x->name), into));
     case SQL_VALUE:
-        return has_bytes ? sql_cell_text(value->bytes) : *value;
+        return has_bytes ? string_cell(&x->table->columns[column], value->bytes, false) : *value;
     case SQL_MODIFIED:
         return date_cell(crdt_stamp_ms(x->winner.changed ? x->winner.changed : x->winner.stamp),
                          into);
@@ -246,6 +252,8 @@ static struct sql_cell document_cell(struct sql_extractor *x, uint32_t column,
     case SQL_FIELDS:
         return (struct sql_cell){.type = x->names.size ? SQLITE_TEXT : SQLITE_NULL,
                                  .bytes = buffer_slice(&x->names)};
+    case SQL_META:
+        return sql_cell_text(buffer_slice(&x->meta));
     default:
         return field_cell(x, column);
     }
@@ -278,6 +286,9 @@ static void document_put(struct sql_extractor *x, const struct sql_cell *value)
         needs_any |= extractor_needs(x, i);
     if (needs_any)
         is_ok = fields_find(x, value->type == SQLITE_TEXT ? value->bytes : SLICE_NONE);
+    x->meta.size = 0;
+    if (extractor_needs(x, SQL_META))
+        is_ok &= sql_json_meta(&x->meta, &x->winner, x->has_siblings);
     for (uint32_t i = 0; is_ok && i < x->table->count; i++) {
         if (extractor_needs(x, i)) {
             struct sql_cell cell = document_cell(x, i, value, into);

@@ -12,8 +12,8 @@
 
 #define STAR_COLUMNS_MAX 500u
 
-static const char *const BUILT_IN[SQL_BUILT_IN] = {"key",  "value",   "modified",
-                                                   "size", "expires", "#fields"};
+static const char *const BUILT_IN[SQL_BUILT_IN] = {"key",     "value",   "modified", "size",
+                                                   "expires", "#fields", "#meta"};
 
 /* --- namespaces */
 
@@ -180,6 +180,11 @@ static bool plan_has_literal(const struct sql_plan *plan, struct slice name)
 {
     return (sql_name_equal(name, "true") || sql_name_equal(name, "false")) &&
            sql_tokens_name(plan->given.first, plan->given.end, name);
+}
+
+bool sql_plan_is_full(const struct sql_input *input)
+{
+    return input->table.count >= STAR_COLUMNS_MAX;
 }
 
 void sql_plan_learn(struct sql_plan *plan, struct sql_input *input, struct slice field)

@@ -34,8 +34,19 @@ bool sql_fail_rows(struct sql_error *error);
 
 /* --- tables */
 
-/* The first columns of every namespace. "#fields" is a JSON array of the document's field names. */
-enum { SQL_KEY, SQL_VALUE, SQL_MODIFIED, SQL_SIZE, SQL_EXPIRES, SQL_FIELDS, SQL_BUILT_IN };
+/* The first columns of every namespace. "#fields" is a JSON array of the document's field names,
+ * and
+ * "#meta" is what sql_json_meta writes. */
+enum {
+    SQL_KEY,
+    SQL_VALUE,
+    SQL_MODIFIED,
+    SQL_SIZE,
+    SQL_EXPIRES,
+    SQL_FIELDS,
+    SQL_META,
+    SQL_BUILT_IN
+};
 
 /* These numbers are sent to other peers. */
 enum sql_column_state {
@@ -57,6 +68,9 @@ enum {
     SEEN_OTHER_NUMBER = 128, /* text that is a number but no such decimal, like 007, +5 or .5 */
     SEEN_ROUNDED = 256,      /* a number that has lost digits in its conversion to a real */
     SEEN_ESCAPED = 512,      /* an object or array with \u or \/ in its text */
+    SEEN_QUOTED = 1024,      /* as SEEN_IN_HASH, but a string of JSON or a whole value */
+    SEEN_CODE = 2048,        /* SEEN_OTHER_NUMBER with a leading zero, like 007 */
+    SEEN_HUGE = 4096,        /* an integer beyond 64 bits that was converted to a real */
 };
 
 /* What a statement does with a column. */
@@ -89,6 +103,7 @@ struct sql_column {
     bool is_hidden; /* from SELECT * */
     bool is_needed; /* rows have a cell for it */
     bool is_text;   /* the statement has turned out to need the stored strings of hashes */
+    bool converts;  /* in a map: sql_converts_strings was true at the entry peer */
     bool is_absent; /* sql_absent.c has declared it although no document has the field */
     uint16_t seen;
     uint16_t uses;
@@ -132,6 +147,15 @@ static inline bool sql_keeps_text(const struct sql_column *column)
 {
     return sql_needs_text(column) || (column->uses & USE_EQUALS_TEXT) ||
            !(column->uses & ~(USE_RETURNED | USE_WORDS | USE_DEFINES_DIGITS));
+}
+
+/* Returns whether other strings than those in hashes are read as numbers too. They may be text on
+ * purpose, so the statement must sort them or compare them with something other than a column. */
+static inline bool sql_converts_strings(const struct sql_column *column)
+{
+    return !sql_keeps_text(column) &&
+           ((column->uses & (USE_NUMBER | USE_ORDER)) ||
+            (column->uses & (USE_EXPRESSION | USE_CHARACTERS)) == USE_EXPRESSION);
 }
 
 /* Returns the field that a column stands for; "$.size" is the field `size`. */
@@ -202,6 +226,7 @@ enum sql_count {
     COUNT_AMBIGUOUS, /* documents with two spellings of a needed column */
     COUNT_MIXED,     /* maps that ended with `has_mixed_types` set in their engine */
     COUNT_ROUNDED,   /* the same for `has_rounded` */
+    COUNT_WORDS,     /* the same for `has_compared_words` */
     SQL_COUNTS
 };
 
@@ -230,9 +255,10 @@ struct sql_engine {
         sqlite3_stmt *statement;
     } guards[SQL_GUARDS];
     struct sql_document *documents[SQL_DOCUMENTS]; /* parsed JSON, most recently used first */
-    bool has_mixed_types; /* a statement has compared a number with text that begins like one */
-    bool has_rounded;     /* a JSON function has returned a number without all of its digits */
-    bool may_hash_groups; /* the statement that is being prepared needs its groups in no order */
+    bool has_mixed_types;    /* a statement has compared a number with text that begins like one */
+    bool has_compared_words; /* or with any text */
+    bool has_rounded;        /* a JSON function has returned a number without all of its digits */
+    bool may_hash_groups;    /* the statement that is being prepared needs its groups in no order */
     struct sql_table *observed; /* each of their columns that a statement names becomes needed */
     uint32_t observed_count;
     uint64_t wall_ms, memory;
@@ -308,6 +334,9 @@ bool sql_json_end(struct sql_json *json);
 bool sql_json_redis(struct sql_json *json, struct slice body, uint64_t wall_ms);
 /* Reads a counter, flag or HyperLogLog. Returns false for other types. */
 bool sql_value_number(const struct crdt_object *object, enum crdt_kind kind, struct sql_cell *cell);
+/* Appends what a value has besides its contents and expiry, as a JSON object: its stored "headers",
+ * its "type" unless it is a plain value, and "siblings" if it is one of several. */
+bool sql_json_meta(struct buffer *out, const struct crdt_value *value, bool has_siblings);
 bool sql_is_hash(const struct crdt_value *value);
 /* Returns whether a value lists the chunks of a file. Its row must not be a closed one. */
 bool sql_is_manifest(const struct crdt_value *value);
@@ -338,7 +367,7 @@ struct sql_extractor {
     uint64_t sync_digest; /* of the rows that sql_read has decoded */
     struct buffer cells, deferred;
     /* of the current document */
-    struct buffer name, scratch, names;
+    struct buffer name, scratch, names, meta;
     bool is_collection; /* its elements follow */
     bool is_shown;      /* and are added to `json` */
     bool has_siblings;  /* it, or one of its fields, has concurrent values */
@@ -358,8 +387,8 @@ void sql_extractor_row(struct sql_extractor *extractor, struct slice name);
 /* Returns the columns, or NULL if there is no source, no row, or `status` is set. */
 struct blob *sql_extractor_end(struct sql_extractor *extractor);
 
-/* Converts a JSON number, and sets `*has_rounded` if it has more digits than a double. */
-struct sql_cell sql_number_cell(struct slice number, bool *has_rounded);
+/* Converts a JSON number. Adds SEEN_ROUNDED and SEEN_HUGE to `seen` if it loses digits. */
+struct sql_cell sql_number_cell(struct slice number, uint16_t *seen);
 
 /* --- sql_read.c */
 
@@ -489,6 +518,7 @@ struct sql_input {
     struct slice prefix;
     bool is_sampled;  /* the fields of some documents are known */
     bool is_complete; /* all documents were checked for the names in the statement */
+    bool is_listed;   /* the fields of all documents are known */
     bool is_in_doubt; /* a field that is not known yet could change the meaning of a name */
     bool is_empty;
     struct sql_error unknown; /* set if the namespace has neither keys nor settings */
@@ -530,6 +560,8 @@ void sql_lookup(struct sql_input *input, const struct sql_token *from, const str
 
 /* --- sql_index.c */
 
+/* Returns whether a string is listed only under its number. */
+bool sql_index_is_number(struct slice text);
 uint64_t sql_index_text(struct slice text);
 uint64_t sql_index_number(double number);
 
@@ -545,6 +577,8 @@ enum sql_plan_result sql_plan(struct sql_plan *plan, struct sql_engine *engine,
 int sql_plan_prepare(struct sql_plan *plan, struct sql_engine *engine, sqlite3_stmt **statement);
 /* Records that some document of an input has a field. */
 void sql_plan_learn(struct sql_plan *plan, struct sql_input *input, struct slice field);
+/* Returns whether SELECT * can take no further columns of an input. */
+bool sql_plan_is_full(const struct sql_input *input);
 /* Fails if SQLite would take the name of a namespace for a table of its own, which is empty. */
 bool sql_plan_check_reserved(const struct sql_text *text, struct sql_error *error);
 void sql_plan_close(struct sql_plan *plan);
@@ -578,7 +612,7 @@ void sql_suggest_column(struct sql_error *error, const struct sql_plan *plan,
                         const struct sql_token *name);
 /* Describes a namespace that does not exist, and suggests one of `namespaces`. */
 void sql_describe_unknown(struct sql_input *input, struct slice namespaces);
-/* Returns false if converting the strings in hashes may have changed the result. It has then either
+/* Returns false if converting strings to numbers may have changed the result. It has then either
  * set `is_text` in the affected columns, so that the query must run again, or set the error. */
 bool sql_check_types(struct sql_plan *plan, bool may_repeat, struct sql_error *error);
 /* Appends the warnings of a finished query as a JSON array, unless its work is cancelled. */

@@ -393,6 +393,7 @@ static void query_plan(struct query *query)
     struct sql_input *wanted;
 
     query->is_listing = query->engine.has_mixed_types = query->engine.has_rounded = false;
+    query->engine.has_compared_words = false;
     for (uint32_t i = 0; i < plan->input_count; i++)
         buffer_clear(&plan->inputs[i].cells, 0);
     if (sql_plan(plan, &query->engine, &query->base.columns, &wanted) == PLAN_FAILED)
@@ -495,8 +496,10 @@ static void query_listed(struct query *query)
     for (uint32_t i = SQL_BUILT_IN; i < count; i++)
         if (input->table.columns[i].state == COLUMN_ASSUMED)
             input->table.columns[i].state = COLUMN_WATCHED;
-    input->table.columns[SQL_VALUE].is_hidden &=
-        input->counts[COUNT_PLAIN] == 0 && input->counts[COUNT_DOCUMENTS] > 0;
+    input->table.columns[SQL_VALUE].is_hidden &= !sql_plan_is_full(input) &&
+                                                 input->counts[COUNT_PLAIN] == 0 &&
+                                                 input->counts[COUNT_DOCUMENTS] > 0;
+    input->is_listed |= query->base.is_gathered && !query->base.is_lookup;
     (void)query_verify(query, query->base.is_gathered && !query->base.is_lookup);
     query->has_listed_lookup |= input->lists_lookup;
     input->lists_lookup = false;
@@ -505,23 +508,39 @@ static void query_listed(struct query *query)
         query_plan(query);
 }
 
+/* Returns whether SELECT * lacks a column for the documents that were read, or may lack one for
+ * those that follow the first rows of a stream. */
+static bool query_star_is_short(const struct query *query)
+{
+    const struct sql_input *input = query->input;
+
+    return query->plan.has_star && !query->has_sent &&
+           (input->counts[COUNT_UNLISTED] > 0 ||
+            (input->counts[COUNT_PLAIN] > 0 && input->table.columns[SQL_VALUE].is_hidden) ||
+            (query->plan.is_stream && !query->base.is_gathered && !input->is_listed));
+}
+
 static void query_gathered(struct query *query)
 {
     struct sql_input *input = query->input;
     struct sql_plan *plan = &query->plan;
     bool is_confirmed = query_verify(query, query->base.is_gathered && !query->base.is_lookup &&
                                                 !query->request.is_split);
+    bool is_short;
 
     if (query->base.error.status == STATUS_OK)
         is_confirmed &= sql_check_types(plan, !query->has_sent, &query->base.error);
     if (query->base.error.status != STATUS_OK)
         return;
-    input->lists_lookup = query->base.is_lookup && input->counts[COUNT_UNLISTED] > 0 &&
-                          !query->has_sent && !query->has_listed_lookup;
+    is_short = query_star_is_short(query);
+    input->lists_lookup = is_short && query->base.is_lookup && !query->has_listed_lookup;
+    if (is_short && input->is_listed && input->table.columns[SQL_VALUE].is_hidden)
+        is_confirmed = input->table.columns[SQL_VALUE].is_hidden = false; /* it has all fields */
     if (!is_confirmed && query->has_sent)
         (void)sql_fail(&query->base.error, STATUS_BAD,
                        "an alias in the statement is also the name of a field: choose another");
-    else if (input->lists_lookup || (input->counts[COUNT_DOCUMENTS] == 0 && !input->is_sampled))
+    else if ((is_short && !input->is_listed) ||
+             (input->counts[COUNT_DOCUMENTS] == 0 && !input->is_sampled))
         query_list_fields(query, input); /* in the second case, to learn whether it exists */
     else if (!is_confirmed)
         query_plan(query);

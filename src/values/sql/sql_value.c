@@ -5,6 +5,7 @@
 #include "op.h"
 #include "redis.h"
 #include "sql_private.h"
+#include "text.h"
 #include "txn.h"
 
 static bool json_put(struct sql_json *json, const char *text)
@@ -135,6 +136,53 @@ bool sql_is_manifest(const struct crdt_value *value)
 
     return read_u8(&in) == META_CONTENT_TYPE &&
            slice_equal(read_slice(&in, read_u16(&in)), slice_text(FILE_MANIFEST_TYPE));
+}
+
+/* --- metadata */
+
+static bool meta_put(struct buffer *out, const char *before, struct slice name, struct slice value)
+{
+    /* The name of a header needs no escapes. */
+    return (out->data[out->size - 1] == '{' || buffer_append(out, ",", 1)) &&
+           buffer_append(out, "\"", 1) && buffer_append(out, before, strlen(before)) &&
+           buffer_append(out, name.data, name.size) && buffer_append(out, "\":", 2) &&
+           jsonscan_quote(out, value);
+}
+
+bool sql_json_meta(struct buffer *out, const struct crdt_value *value, bool has_siblings)
+{
+    static const char *const HEADERS[] = {[META_CONTENT_TYPE] = "Content-Type",
+                                          [META_CONTENT_ENCODING] = "Content-Encoding",
+                                          [META_CACHE_CONTROL] = "Cache-Control"};
+    static const char *const KINDS[CRDT_KIND_MAX + 1] = {
+        [CRDT_SET] = "set",    [CRDT_MAP] = "map",           [CRDT_COUNTER] = "counter",
+        [CRDT_FLAG] = "flag",  [CRDT_REGISTER] = "register", [CRDT_MVREGISTER] = "mvregister",
+        [CRDT_HLL] = "sketch", [CRDT_TABLE] = "table"};
+    const char *type =
+        value->kind == CRDT_REDIS ? redis_type_name(value->body) : KINDS[value->kind];
+    struct reader in = reader_over(type ? SLICE_NONE : crdt_copy_meta(value));
+    bool is_ok = buffer_append(out, "{\"headers\":{", 12);
+
+    while (is_ok && reader_left(&in) > 0 && !in.is_bad) {
+        uint8_t tag = read_u8(&in);
+        struct slice field = read_slice(&in, read_u16(&in)), name;
+
+        if (tag >= META_CONTENT_TYPE && tag <= META_CACHE_CONTROL) {
+            is_ok = meta_put(out, HEADERS[tag], SLICE_NONE, field);
+        } else if (tag == META_USER) {
+            name = text_split(&field, ':');
+            is_ok = meta_put(out, "Gossamer-Meta-", name,
+                             field.size > 0 ? slice_of(field.data + 1, field.size - 1) : field);
+        } else if (tag > META_CREATED && tag <= META_DESCRIPTION) {
+            type = "file";
+        } else if (tag == META_FLAGS && field.size == 8 && bytes_load_u64(field.data) != 0) {
+            type = "value with Consul flags";
+        }
+    }
+    return is_ok && buffer_append(out, "}", 1) &&
+           (!type || meta_put(out, "type", SLICE_NONE, slice_text(type))) &&
+           (!has_siblings || buffer_append(out, ",\"siblings\":true", 16)) &&
+           buffer_append(out, "}", 1);
 }
 
 /* --- Redis collections */

@@ -231,9 +231,9 @@ TEST(test_an_alias_hides_a_hidden_column)
 
 /* Statements, each with a part of its first warning or NULL. */
 static const char *const CASES[][2] = {
-    {"SELECT 1 FROM orders WHERE sum > 6", "orders.sum has numbers stored as text"},
-    {"SELECT 1 FROM orders o WHERE -1 < o.sum", "orders.sum has numbers stored as text"},
-    {"SELECT 1 FROM orders WHERE sum NOT BETWEEN 1 AND 2", "orders.sum has numbers stored as text"},
+    {"SELECT 1 FROM orders WHERE sum > 6", NULL},
+    {"SELECT 1 FROM orders o WHERE -1 < o.sum", NULL},
+    {"SELECT 1 FROM orders WHERE sum NOT BETWEEN 1 AND 2", NULL},
     {"SELECT 1 FROM users WHERE age > '35'", "users.age has numbers"},
     {"SELECT 1 FROM orders o JOIN users u ON u.age = o.key", "users.age has numbers"},
     {"SELECT 1 FROM users WHERE city > 1", "users.city has text"},
@@ -262,15 +262,14 @@ static const char *const CASES[][2] = {
     {"SELECT 1 FROM users WHERE age AND NOT city", "users.city has text that is not a number"},
     {"SELECT 1 FROM users WHERE action = true AND action AND 'a' BETWEEN 'A' AND city", NULL},
     {"WITH t AS (SELECT city AS c FROM users) SELECT sum(c) FROM t", "leading digits"},
-    {"SELECT * FROM orders ORDER BY 3", "orders.sum has numbers stored"},
+    {"SELECT * FROM orders ORDER BY 3", NULL},
     {"SELECT city AS key, count(*) FROM users GROUP BY key", "choose another alias"},
     {"SELECT upper(key) AS key FROM users WHERE key > 'a' ORDER BY key", NULL},
-    {"SELECT sum FROM orders ORDER BY 1", "orders.sum has numbers stored"},
-    {"SELECT sum AS s FROM orders ORDER BY s", "orders.sum has numbers stored"},
-    {"SELECT 1 FROM orders WHERE coalesce(sum, 0) > 1", "orders.sum has numbers stored"},
+    {"SELECT sum FROM orders ORDER BY 1", NULL},
+    {"SELECT sum AS s FROM orders ORDER BY s", NULL},
+    {"SELECT 1 FROM orders WHERE coalesce(sum, 0) > 1", NULL},
     {"SELECT 1 FROM orders WHERE key > 2", "orders.key has numbers stored"},
-    {"SELECT 1 FROM orders WHERE sum > (SELECT avg(sum) FROM orders)",
-     "orders.sum has numbers stored"},
+    {"SELECT 1 FROM orders WHERE sum > (SELECT avg(sum) FROM orders)", NULL},
     {"SELECT 1 FROM orders WHERE key IN (SELECT age FROM users)", "users.age has numbers"},
     {"SELECT 1 FROM orders WHERE key IN (SELECT value FROM json_each('[1]'))", "as strings"},
     {"SELECT 1 FROM orders WHERE key IN (SELECT value FROM json_each('[\"1\"]'))", NULL},
@@ -288,8 +287,8 @@ static const char *const CASES[][2] = {
     {"SELECT 1 FROM users WHERE '2026-09-21T08:00:00Z' < modified", "datetime()"},
     {"SELECT 1 FROM users WHERE modified > datetime('2026-09-21T08:00') OR modified > '2026'",
      NULL},
-    {"SELECT max(sum) FROM orders", "orders.sum has numbers stored as text"},
-    {"SELECT 1 FROM orders ORDER BY user, sum DESC", "orders.sum has numbers stored as text"},
+    {"SELECT max(sum) FROM orders", NULL},
+    {"SELECT 1 FROM orders ORDER BY user, sum DESC", NULL},
     {"SELECT sum(age) AS age FROM users GROUP BY city HAVING age > 1", "age is both"},
     {"SELECT * FROM (SELECT count(*) age FROM users GROUP BY city ORDER BY -age)", "age is both"},
     {"SELECT sum(age) age, rank() OVER (ORDER BY age) FROM users GROUP BY city", "age is both"},
@@ -719,7 +718,7 @@ static const char *const HASH_CASES[][2] = {
     {"SELECT zip FROM maps INTERSECT VALUES('9')", NULL},
     {"SELECT 1 FROM maps WHERE '9' IN (zip, v)", NULL},
     {"SELECT 1 FROM maps WHERE '9' IS zip", NULL},
-    {"SELECT 1 FROM maps WHERE (zip, 1) IN (SELECT text, 1 FROM codes)", NULL},
+    {"SELECT 1 FROM maps WHERE (zip, 1) IN (SELECT text, 1 FROM codes)", "[[1],[1]]"},
     {"SELECT 1 FROM (SELECT zip FROM maps) NATURAL JOIN (SELECT text zip FROM codes)", NULL},
     {"SELECT 1 FROM (SELECT zip AS key FROM maps) NATURAL JOIN (SELECT key FROM codes)", NULL},
     {"SELECT 1 FROM maps, split('9 10') WHERE zip = part", NULL},
@@ -815,15 +814,89 @@ TEST(test_a_path_matches_a_name_however_it_is_escaped)
     sql_fixture_close(&fixture);
 }
 
+TEST(test_numeric_strings_compare_as_numbers)
+{
+    sql_fixture_open(&fixture);
+    fixture.rows_max = 1;
+    sql_fixture_put(&fixture, "n", "few", "9");
+    sql_fixture_put(&fixture, "n", "many", "300");
+    sql_fixture_put(&fixture, "n", "id", "-1234567890123456789");
+    expect("SELECT key FROM n WHERE value > 100", "[['many']]");
+    expect("SELECT key FROM n ORDER BY value", "[['id'],['few'],['many']]");
+    expect("SELECT min(value), max(value) FROM n", "[[-1234567890123456789,300]]");
+    expect("SELECT value FROM n WHERE value = '9'", "[['9']]");
+    sql_fixture_put(&fixture, "n", "word", "hello");
+    expect_error("SELECT key FROM n WHERE value > 100", STATUS_BAD, "other text", "");
+    expect("SELECT key FROM n WHERE typeof(value) <> 'text' AND value > 100", "[['many']]");
+    expect("SELECT key FROM n WHERE key LIKE 'm%' AND value > 100", "[['many']]");
+    expect("SELECT key FROM n WHERE value = 9", "[['few']]");
+    sql_fixture_put(&fixture, "t", "a",
+                    "{\"p\":\"9\",\"zip\":\"01234\",\"to\":\"7\",\"x\":\".5\"}");
+    sql_fixture_put(&fixture, "t", "7", "{\"p\":\"25.5\",\"zip\":\"10115\",\"x\":\"9\"}");
+    sql_fixture_put(&fixture, "t", "c", "{\"p\":300,\"zip\":\"09999\",\"x\":\"10\"}");
+    expect("SELECT key FROM t WHERE p > 10 ORDER BY p DESC", "[['c'],['7']]");
+    expect("SELECT key FROM t WHERE p = 9", "[['a']]");
+    expect("SELECT key FROM t WHERE p = 3 * 3", "[['a']]");
+    expect("SELECT max(p), sum(p) FROM t", "[[300,334.5]]");
+    expect("SELECT p, typeof(zip) FROM t WHERE key = '7'", "[['25.5','text']]");
+    expect("SELECT zip FROM t ORDER BY zip", "[['01234'],['09999'],['10115']]");
+    expect("SELECT b.p FROM t a JOIN t b ON a.\"to\" = b.key", "[['25.5']]");
+    expect_error("SELECT key FROM t WHERE zip > 2000", STATUS_BAD, "unclear", "");
+    expect_error("SELECT max(x) FROM t", STATUS_BAD, "unclear", "");
+    expect_error("SELECT key FROM t WHERE p > 10 OR p = '9'", STATUS_BAD, "unclear", "");
+    sql_fixture_close(&fixture);
+}
+
+static bool has_column(const char *statement, const char *name)
+{
+    json_auto_t *result = run(statement);
+    json_t *column;
+    size_t at;
+
+    assert_non_null(result);
+    json_array_foreach (json_object_get(result, "columns"), at, column)
+        if (strcmp(json_string_value(column), name) == 0)
+            return true;
+    return false;
+}
+
+TEST(test_star_shows_rare_fields)
+{
+    char key[16], text[300];
+
+    sql_fixture_open(&fixture);
+    fixture.rows_max = 200;
+    for (unsigned i = 0; i < 4000; i++) {
+        snprintf(key, sizeof(key), "k%u", i);
+        snprintf(text, sizeof(text), "{\"%s%u\":1,\"text\":\"%0200u!\"}", i % 500 ? "a" : "rare",
+                 i % 500 ? 0 : i, 0);
+        sql_fixture_put(&fixture, "t", key, text);
+    }
+    for (unsigned i = 0; i < 4000; i += 500) {
+        snprintf(key, sizeof(key), "rare%u", i);
+        assert_true(has_column("SELECT * FROM t", key));
+    }
+    expect_field("SELECT * FROM t ORDER BY key", "warnings", "[]");
+    assert_false(has_column("SELECT * FROM t", "value"));
+    for (unsigned i = 0; i < 300; i++) {
+        snprintf(key, sizeof(key), "k%u", i);
+        snprintf(text, sizeof(text), "{\"f%u\":1}", i);
+        sql_fixture_put(&fixture, "wide", key, text);
+    }
+    assert_true(has_column("SELECT * FROM wide", "value"));
+    sql_fixture_close(&fixture);
+}
+
 TEST(test_numbers_that_json_functions_round_get_warnings)
 {
     sql_fixture_open(&fixture);
     sql_fixture_put(&fixture, "t", "a",
                     "{\"ids\":[1.5,18446744073709551615],\"exact\":"
                     "[-9223372036854775808,0.30000000000000004,\"\\\"18446744073709551615\"]}");
-    expect_warning("SELECT count(DISTINCT ids ->> 1) FROM t", "more than 17 digits");
-    expect_warning("SELECT key FROM t WHERE json_extract(value, '$.ids[1]') > 0", "17 digits");
-    expect_warning("SELECT j.value FROM t, json_each(ids) j", "more than 17 digits");
+    expect_error("SELECT count(DISTINCT ids ->> 1) FROM t", STATUS_BAD, "beyond 64 bits", "");
+    expect_error("SELECT key FROM t WHERE json_extract(value, '$.ids[1]') > 0", STATUS_BAD,
+                 "beyond 64 bits", "");
+    expect_error("SELECT j.value FROM t, json_each(ids) j", STATUS_BAD, "beyond 64 bits", "");
     expect_warning("SELECT '0.123456789012345678' ->> '$'", "more than 17 digits");
     expect_field("SELECT ids ->> 0, ids -> 1, value ->> 'ids' FROM t", "warnings", "[]");
     expect_field("SELECT j.key FROM t, json_each(ids) j", "warnings", "[]");
@@ -838,7 +911,11 @@ TEST(test_rounded_numbers_and_searches_of_escaped_json_get_warnings)
     sql_fixture_put(&fixture, "t", "b", "{\"id\":1e30}");
     expect_field("SELECT id FROM t WHERE tags LIKE '%ö%'", "warnings", "[]");
     sql_fixture_put(&fixture, "t", "c", "{\"id\":9223372036854775809,\"tags\":[\"\\u00f6\"]}");
-    expect_warning("SELECT count(DISTINCT id) FROM t", "more than 17 digits");
+    sql_fixture_put(&fixture, "t", "d", "{\"id\":9223372036854775810}");
+    expect("SELECT count(DISTINCT id) FROM t", "[[4]]");
+    expect("SELECT id FROM t WHERE id = '9223372036854775810'", "[['9223372036854775810']]");
+    expect_error("SELECT key FROM t WHERE id = 9223372036854775810", STATUS_BAD, "64 bits", "");
+    expect_warning("SELECT avg(id) FROM t", "more than 17 digits");
     sql_fixture_put(&fixture, "u", "a",
                     "{\"t\":1767225600.123456781,\"x\":-0.00030000000000000004000}");
     expect_warning("SELECT key FROM u ORDER BY t", "more than 17 digits");
@@ -1110,7 +1187,7 @@ TEST(test_a_peer_refuses_the_map_of_another_version)
     struct buffer source = {.max = SQL_SOURCE_MAX};
 
     for (unsigned i = 0; i < SQL_BUILT_IN; i++)
-        assert_non_null(sql_column_add(&table, slice_of(&"abcdef"[i], 1), COLUMN_KNOWN));
+        assert_non_null(sql_column_add(&table, slice_of(&"abcdefg"[i], 1), COLUMN_KNOWN));
     assert_true(
         sql_source_put(&source, &(struct sql_source){.map = slice_text("SELECT 1")}, &table));
     for (unsigned form = 0; form < 3;
