@@ -209,6 +209,23 @@ static int forget_consent(struct cli *cli, const json_t *member)
     return code;
 }
 
+/* Returns the only dead member with a name, or NULL. A reinstalled machine has the name of its
+ * predecessor, but a peer that runs or has been removed cannot be forgotten. */
+static json_t *forget_find_dead(const struct cli *cli, const char *name)
+{
+    json_auto_t *list = cli_get_quietly(cli, "/v1/members");
+    json_t *member, *found = NULL;
+    size_t at, count = 0;
+
+    json_array_foreach (json_object_get(list, "members"), at, member) {
+        if (cli_has_text(member, "name", name) && cli_has_text(member, "state", "dead")) {
+            found = member;
+            count++;
+        }
+    }
+    return count == 1 ? json_incref(found) : NULL;
+}
+
 /* Looks up a peer by its name or the beginning of its id. */
 static int forget_member(struct cli *cli, const char *name, json_t **member)
 {
@@ -216,6 +233,8 @@ static int forget_member(struct cli *cli, const char *name, json_t **member)
 
     if (strlen(name) > 64 || strpbrk(name, "/?#% "))
         return cli_fail(CLI_USAGE, cli->command->example, "invalid peer \"%s\"", name);
+    if (!cli->options[OPTION_REVOKE] && (*member = forget_find_dead(cli, name)))
+        return CLI_DONE;
     (void)snprintf(path, sizeof(path), "/v1/members/%s", cli_peer_name(name));
     return cli_get_json(cli, path, member, NULL);
 }

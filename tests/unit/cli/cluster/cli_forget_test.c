@@ -79,6 +79,24 @@ TEST(test_a_peer_that_cannot_list_them_still_forgets)
     stub_close(&stub);
 }
 
+TEST(test_a_name_means_the_dead_one_of_the_members_that_have_had_it)
+{
+    struct stub stub;
+    struct told run;
+
+    stub_large = refuse;
+    stub_override = (struct stub_override){
+        "GET /v1/members ", "200 OK",
+        "{\"members\":[{\"name\":\"n3\",\"id\":\"aaaaaaaa\",\"state\":\"left\"},"
+        "{\"name\":\"n3\",\"id\":\"9cdc5739ff\",\"state\":\"dead\"},"
+        "{\"name\":\"n3\",\"id\":\"bbbbbbbb\",\"state\":\"alive\"}]}",
+        NULL};
+    stub_open(&stub);
+    tool(&run, "forget", "n3", "--yes", "--addr", stub.addr, NULL);
+    assert_int_equal(run.code, CLI_DONE); /* the stub forgets only that id */
+    stub_close(&stub);
+}
+
 TEST(test_force_suggests_revoke)
 {
     struct stub stub;
