@@ -314,8 +314,8 @@ static bool replica_is_before(struct node *node, const struct node_task *task)
            crdt_order_is_before(&node->object_b);
 }
 
-/* Stores the later version of a strong key whose namespace is moving. No Paxos round runs during a
- * move, so there are no promises to keep. */
+/* Stores the later version of a strong key for which no Paxos round can run, as during a move of
+ * its namespace. There are no promises to keep. */
 static void replica_take_moved(struct node *node, struct node_task *task, enum status status,
                                struct slice row)
 {
@@ -358,8 +358,12 @@ void node_replica_merge(struct node *node, struct node_task *task, enum status s
 {
     bool is_strong = node_space_is_strong(node, task->op.ns, task->op.key);
     bool is_logged = is_strong && node_space_is_together(node, task->op.ns);
+    /* Too few replicas of the key are intact for a Paxos round (node_quarantine.c). */
+    bool is_salvaged = task->kind == TASK_QUARANTINE && task->op.consistency == CONSISTENCY_ONE &&
+                       task->object->size > 0 && !is_logged;
 
-    if (is_strong && node_space_is_moving(node, task->op.ns) && !replica_is_before(node, task)) {
+    if (is_strong && (is_salvaged || node_space_is_moving(node, task->op.ns)) &&
+        !replica_is_before(node, task)) {
         replica_take_moved(node, task, status, row);
         return;
     }

@@ -55,7 +55,7 @@ static bool lack_is_only_replica(struct node *node, uint32_t partition)
 
 bool node_has_lost_rows(const struct node *node)
 {
-    return node->state.move->has_lost_rows;
+    return node->state.move->has_lost_rows || node_quarantine_has_lost(node);
 }
 
 /* Recovery cannot bring back what no other peer has. A store in memory is expected to lose it.

@@ -195,12 +195,44 @@ void node_quarantine_found(struct node *node, struct slice row_key)
     quarantine_delete(node, row_key);
 }
 
+/* Most replicas of a strong key are damaged, so no Paxos round can repair it. It gets what the
+ * others have, which may be outdated. The promises in the row are lost too, so this peer begins a
+ * new life and copies the partition before it votes again (node_lack.c). */
+static void quarantine_lose(struct node *node, const struct node_quarantined *row)
+{
+    node_lack(node, place_partition(node->place, bytes_load_u64(row->row_key->data)));
+    node_move_wake(node);
+    if (row->corrupt_count == 0 || node->state.quarantine->has_lost)
+        return; /* with two replicas, the other one has every write */
+    node->state.quarantine->has_lost = true;
+    node_trace(node, TRACE_ROWS_LOST, 0, 0, 0);
+    swim_renew(node->swim, node->now);
+}
+
+bool node_quarantine_has_lost(const struct node *node)
+{
+    return node->state.quarantine->has_lost;
+}
+
+static bool quarantine_is_strong(struct node *node, const struct node_quarantined *row)
+{
+    struct slice ns;
+
+    return node_row_namespace(blob_slice(row->row_key), &ns) && node_is_ordered(node, ns);
+}
+
 /* Nobody to ask: the row is lost, until somebody writes it again. */
 static void quarantine_alone(struct node *node, struct node_quarantined *row)
 {
     struct slice object;
     enum status status = node_row_get(node, blob_slice(row->row_key), true, &object);
 
+    if (row->corrupt_count > 0 && quarantine_is_strong(node, row) &&
+        !store_pending_get(node->pending, blob_slice(row->row_key))) {
+        quarantine_lose(node, row);
+        if (status != STATUS_OK && !row->is_counted)
+            status = STATUS_MISSING; /* so that the key can be written again */
+    }
     if (status == STATUS_MISSING)
         quarantine_delete(node, blob_slice(row->row_key));
     if (status == STATUS_OK || status == STATUS_MISSING ||
@@ -281,12 +313,17 @@ static void quarantine_note(struct node *node, const struct node_task *task,
 void node_quarantine_read(struct node *node, struct node_task *task,
                           const struct quorum_output *done)
 {
+    uint8_t buffer[STORE_KEY_SIZE_MAX];
+    const struct node_quarantined *row = quarantine_find(node, node_task_key(task, buffer));
+
     if (done->status != STATUS_OK) {
         quarantine_note(node, task, done);
         node_quarantine_ended(node, task, done->status);
         node_task_end(node, task);
         return;
     }
+    if (row && task->op.consistency == CONSISTENCY_ONE && quarantine_is_strong(node, row))
+        quarantine_lose(node, row);
     task->gc = done->gc;
     blob_drop(&task->object);
     task->object = blob_keep(done->object);

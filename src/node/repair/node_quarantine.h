@@ -33,6 +33,7 @@ struct node_quarantine {
     struct pool pool; /* of node_quarantined */
     struct list rows;
     uint32_t tasks;   /* under way */
+    bool has_lost;    /* a strong key was damaged at most of its replicas */
     bool has_deleted; /* a damaged row; that loss has been reported */
 };
 

@@ -32,6 +32,8 @@ enum status node_write_refused(struct node *node, const struct node_write *done)
 /* Tells whether rows of a partition are in quarantine: it must not be counted as pulled from us.
  * Unless those who could repair them wait to be compared with us: one of two must begin. */
 bool node_partition_is_quarantined(const struct node *node, uint32_t partition);
+/* Returns whether a strong key may be outdated or lost, because most replicas were damaged. */
+bool node_quarantine_has_lost(const struct node *node);
 /* A row failed its checksum: counts it, and puts it in quarantine. */
 void node_row_quarantine(struct node *node, struct slice row_key);
 /* Ends a task of this file: the row is sound again (OK), or will be tried again. */

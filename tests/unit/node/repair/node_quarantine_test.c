@@ -1,6 +1,7 @@
 /* node_quarantine_test.c: rows that failed their checksum: not served, not counted, mended from the
  * other owners, whoever finds them. */
 #include "gc_net.h"
+#include "paxos/strong_net.h"
 #include "room.h"
 
 /* Flips a bit of a stored record. */
@@ -156,6 +157,42 @@ TEST(test_a_row_damaged_at_two_owners_comes_from_the_third)
         assert_true(is_sound(net, i, STORE_OBJ, key));
     assert_string_equal(net_value(net, 0, "k03")->bodies[0], "v");
     net_delete(net);
+}
+
+TEST(test_a_strong_key_recovers_whichever_of_its_replicas_are_damaged)
+{
+    static const struct {
+        uint8_t peers, damaged;
+    } cases[] = {{3, 1}, {3, 2}, {3, 3}, {2, 1}, {2, 2}};
+
+    for (unsigned c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        struct net *net = strong_net(cases[c].peers);
+        uint8_t buffer[STORE_KEY_SIZE_MAX];
+        struct slice key =
+            node_row_key(net->peers[0].node, slice_text(LOCKS), slice_text("k"), buffer);
+        const struct net_reply *read;
+
+        assert_int_equal(strong_do(net, 0, OP_PUT, "v")->status, STATUS_OK);
+        net_run(net, 3000);
+        for (unsigned i = 0; i < cases[c].damaged; i++) {
+            damage(net, i, STORE_OBJ, key);
+            node_cache_clear(net->peers[i].node);
+        }
+        for (unsigned i = 0; i < cases[c].peers; i++)
+            (void)strong_do(net, i, OP_GET, NULL);
+        net_run(net, 20000);
+        read = strong_do(net, 0, OP_GET, NULL);
+        assert_int_equal(read->status,
+                         cases[c].damaged < cases[c].peers ? STATUS_OK : STATUS_MISSING);
+        assert_int_equal(net_do(net, 0, &(struct op){.kind = OP_CLUSTER})->cluster.lost_rows.size >
+                             0,
+                         cases[c].damaged > 1);
+        assert_int_equal(strong_do(net, 1, OP_PUT, "w")->status, STATUS_OK);
+        net_run(net, 3000);
+        for (unsigned i = 0; i < cases[c].peers; i++)
+            assert_true(is_sound(net, i, STORE_OBJ, key));
+        net_delete(net);
+    }
 }
 
 TEST(test_an_only_copy_is_lost_until_it_is_written_again)
