@@ -248,14 +248,18 @@ static bool handoff_has_rows(struct node *node)
 }
 
 /* Returns whether a peer that is OUT must wait before it joins. It first hands off its old rows, if
- * they have owners. If all owners were forgotten, it waits for node_ownerless.c to choose one. */
+ * they have owners. If all owners were forgotten, it waits for node_ownerless.c to choose one.
+ * It also gives the new peers of two sides that forgot each other time to learn of that. */
 bool node_handoff_holds_back(struct node *node)
 {
     struct node_handoffs *handoffs = node->state.handoffs;
     struct place_owners owners =
         place_owners(node->place, place_partition(node->place, node->self));
+    bool is_split = node_is_forgotten_mutually(node, node->self) &&
+                    (handoffs->layout != place_layout(node->place) ||
+                     node->now < handoffs->rest_until + HANDOFF_LOOK_US);
 
-    handoffs->is_join_due = !node_is_counted(node) ||
+    handoffs->is_join_due = !node_is_counted(node) || is_split ||
                             (node_place_state(node) == PLACE_OUT && node_is_ownerless(node)) ||
                             (owners.base_count > 0 && handoff_has_rows(node));
     if (handoffs->is_join_due && !node_is_waking(node, SUBSYSTEM_HANDOFFS))

@@ -4,38 +4,34 @@
 #include "node_move_impl.h"
 #include "gc/node_gc.h"
 
-/* Returns whether most replicas of a partition were forgotten or are recovering. With fewer peers
- * than replicas, the peers that were forgotten `earlier` have left no empty ranks. */
+/* Returns whether most replicas of a partition were forgotten or are recovering. */
 static bool loss_has_majority(struct node *node, uint32_t partition,
-                              const struct place_owners *owners, unsigned earlier)
+                              const struct place_owners *owners)
 {
     unsigned replicas = place_replicas(node->place, place_partition_class(node->place, partition));
-    unsigned ranks = owners->base_count + owners->gone_count + earlier, intact = 0;
+    unsigned ranks = owners->base_count + owners->gone_count, intact = 0;
 
     for (uint8_t i = 0; i < owners->base_count; i++)
         intact += !node_available_lacks(node, owners->peers[i].id8, partition);
     return 2 * intact < (ranks < replicas ? ranks : replicas);
 }
 
-/* Counts the peers in `state` that another peer has removed. */
-static unsigned loss_count_forgotten(const struct node *node, enum place_state state)
+static bool loss_is_forgetting(const struct node *node)
 {
-    unsigned count = 0;
-
     place_each (record, node->place)
-        count += record->state == state && node_is_forgotten(record);
-    return count;
+        if (record->state == PLACE_GONE)
+            return true;
+    return false;
 }
 
 void node_loss_check(struct node *node)
 {
-    unsigned earlier = loss_count_forgotten(node, PLACE_OUT), classes = 0;
+    unsigned classes = 0;
     struct place_owners owners;
 
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
         owners = place_owners(node->place, p);
-        if (owners.is_lost ||
-            (owners.gone_count > 0 && loss_has_majority(node, p, &owners, earlier)))
+        if (owners.is_lost || (owners.gone_count > 0 && loss_has_majority(node, p, &owners)))
             classes |= 1u << place_partition_class(node->place, p);
     }
     node_history_note_loss(node, classes);
@@ -59,16 +55,16 @@ bool node_is_ownerless(const struct node *node)
     return has_forgotten;
 }
 
-void node_ownerless_note(struct node *node, uint64_t id8)
+bool node_is_forgotten_mutually(const struct node *node, uint64_t id8)
 {
     for (unsigned step = 0; step < FORGET_CHAIN_MAX; step++) {
         const struct place_record *record = place_find(node->place, id8);
 
         if (!record || !node_is_forgotten(record))
-            return;
+            return false;
         id8 = record->by;
     }
-    node_history_note_loss(node, (1u << PREFIX_CLASSES) - 1);
+    return true;
 }
 
 void node_ownerless_restored(struct node *node)
@@ -88,10 +84,10 @@ static bool loss_has_pulled(struct node *node)
 
 unsigned node_loss_in_recovery(struct node *node)
 {
-    unsigned earlier = loss_count_forgotten(node, PLACE_OUT), classes = 0;
+    unsigned classes = 0;
     struct place_owners owners;
 
-    if (earlier + loss_count_forgotten(node, PLACE_GONE) == 0 || !loss_has_pulled(node))
+    if (!loss_is_forgetting(node) || !loss_has_pulled(node))
         return 0;
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
         unsigned class = place_partition_class(node->place, p);
@@ -99,9 +95,8 @@ unsigned node_loss_in_recovery(struct node *node)
         if (!node_lacks(node, p))
             continue;
         owners = place_owners(node->place, p);
-        if (node_is_in_base(node, &owners) &&
-            owners.base_count < place_replicas(node->place, class) &&
-            loss_has_majority(node, p, &owners, earlier))
+        if (node_is_in_base(node, &owners) && owners.gone_count > 0 &&
+            loss_has_majority(node, p, &owners))
             classes |= 1u << class;
     }
     return classes;

@@ -51,8 +51,8 @@ bool node_move_is_whole(struct node *node, uint32_t partition, enum place_state 
     pulled = node_marks_count(&node->state.move->pulled[partition]);
     if (state == PLACE_GONE && node_resize_covers(node, partition))
         return node_resize_has_copied(node, partition);
-    if (state == PLACE_GONE && is_base)
-        return true; /* only what we take over */
+    if (state == PLACE_GONE && is_base) /* this peer is one of the N - W + 1 */
+        return !node_is_shrinking(&owners) || pulled + 1u >= enough || pulled >= others;
     if (state == PLACE_GONE && full == 0 && !place_is_ours(node->place, partition))
         return rank < 0; /* two cells merge, and the list of the other has not come yet */
     if (enough > others && state == PLACE_LEAVING)

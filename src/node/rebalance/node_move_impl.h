@@ -99,9 +99,10 @@ unsigned node_loss_in_recovery(struct node *node);
 #define FORGET_CHAIN_MAX 16u /* steps from a forgotten peer to the one that forgot it; even */
 /* Called when this forgotten peer is made an owner again. */
 void node_ownerless_restored(struct node *node);
-/* Called when an owner's record changes. If two sides have forgotten each other, it records a loss,
- * because the strong writes of at least one side are undone. */
-void node_ownerless_note(struct node *node, uint64_t id8);
+/* Returns whether a peer belongs to one of two sides that have forgotten each other. */
+bool node_is_forgotten_mutually(const struct node *node, uint64_t id8);
+/* Returns whether a partition has a forgotten replica that no other peer replaces. */
+bool node_is_shrinking(const struct place_owners *owners);
 
 /* node_sequence.c */
 void node_sequence_recovered(struct node *node);

@@ -27,6 +27,22 @@ static bool new_owner_concerns(struct node *node, uint32_t partition)
     return place_is_ours(node->place, partition) || place_cell_next(node->place, &next);
 }
 
+bool node_is_shrinking(const struct place_owners *owners)
+{
+    return owners->gone_count > 0 && owners->target_count < owners->base_count + owners->gone_count;
+}
+
+/* If no peer replaces a forgotten one, a write that it acknowledged may be on a minority of the
+ * remaining replicas. So a majority of those must have compared their rows. */
+static bool new_owner_rest_said(struct node *node, const struct place_owners *owners)
+{
+    unsigned done = 0;
+
+    for (uint8_t i = 0; i < owners->base_count; i++)
+        done += node_forget_agrees(node, owners->peers[i].id8, FORGET_DONE);
+    return owners->base_count == 0 || 2 * done > owners->base_count;
+}
+
 /* Tells whether every new owner beside this peer said that it has pulled its share; if nobody was
  * asked yet, whether there is none. */
 static bool new_owner_others_said(struct node *node, bool is_asked)
@@ -37,6 +53,8 @@ static bool new_owner_others_said(struct node *node, bool is_asked)
         if (!new_owner_concerns(node, p))
             continue;
         owners = place_owners(node->place, p);
+        if (node_is_shrinking(&owners) && !new_owner_rest_said(node, &owners))
+            return false;
         for (uint8_t i = owners.base_count; i < owners.count; i++)
             if (owners.peers[i].id8 != node->self &&
                 !(is_asked && node_forget_agrees(node, owners.peers[i].id8, FORGET_DONE)))

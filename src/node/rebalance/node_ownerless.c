@@ -5,7 +5,8 @@
  * placement list then has no owner, so nobody could finish a removal, take a handoff or permit a
  * join. One peer therefore makes the larger side ACTIVE again. That restores the layout in which
  * this side has stored its data, as if only it had forgotten the other. A part of the side would
- * not do, because strong keys are never taken from a forgotten peer.
+ * not do, because strong keys are never taken from a forgotten peer. Peers that a side has admitted
+ * since mark themselves as forgotten too (node_place.c), and so return or rejoin with their side.
  *
  * An incomplete list can look the same, so all other members must first confirm the layout. */
 #include "node_move_impl.h"

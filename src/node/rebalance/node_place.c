@@ -55,6 +55,8 @@ static bool node_drop_defers(struct node *node, struct slice record)
     return true;
 }
 
+static void place_follow_side(struct node *node, const void *by);
+
 void node_place_received(struct node *node, struct slice bytes)
 {
     struct place_record record;
@@ -79,8 +81,10 @@ void node_place_received(struct node *node, struct slice bytes)
         return;
     if (was_owner && record.state == PLACE_OUT && record.by != id_prefix(&record.id))
         node_gc_unseen(node);
-    if (was_owner)
-        node_ownerless_note(node, id_prefix(&record.id));
+    if (was_owner && node_is_forgotten_mutually(node, id_prefix(&record.id))) {
+        node_history_note_loss(node, (1u << PREFIX_CLASSES) - 1); /* of one side's strong writes */
+        *(uint64_t *)node_defer(node, place_follow_side, sizeof(record.by)) = record.by;
+    }
     if (id_prefix(&record.id) == node->self && before != 0 && !was_owner &&
         record.state == PLACE_ACTIVE && record.by != node->self)
         node_ownerless_restored(node);
@@ -175,12 +179,25 @@ static void place_put(struct node *node, const struct place_record *record)
     const struct place_record *known = place_find(node->place, id_prefix(&record->id));
     unsigned before = known ? known->state : 0;
 
-    ensure(record->by == node->self);
     if (node_gone_merge(node, record) != STATUS_OK)
         return; /* a full list: the digest shows it, the operator forgets somebody */
     place_changed(node, record, before);
     node_send_all(node, &message);
     node_cell_follow(node); /* at last: those who go from the list have to hear why */
+}
+
+/* The two sides of a partition have forgotten each other, and `by` has forgotten an owner of this
+ * peer's side. If it has not forgotten this peer, which may have joined since, this peer does so in
+ * its name. Otherwise it would own all keys while holding only a part (node_ownerless.c). */
+static void place_follow_side(struct node *node, const void *by)
+{
+    struct place_record record;
+
+    if (!place_is_in_base(node_place_state(node)) || node->phase != NODE_OPEN)
+        return;
+    record = place_own(node, PLACE_GONE);
+    record.by = *(const uint64_t *)by;
+    place_put(node, &record);
 }
 
 void node_place_set(struct node *node, enum place_state state)

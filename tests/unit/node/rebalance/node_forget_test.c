@@ -159,12 +159,13 @@ TEST(test_each_loss_is_recorded_although_the_clocks_go_back)
     net_delete(net);
 }
 
-/* With three peers, no new owner takes over. With four, one waits for the peer that is down. */
+/* The removal waits for the peer that is down: with three peers, so that the remaining two can
+ * compare their rows, and with four, so that the new owner can copy them. */
 TEST(test_a_forgotten_peer_and_an_empty_store_are_a_loss)
 {
-    for (unsigned run = 0; run < 3; run++) {
-        struct net *net = net_formed(run == 0 ? 3 : 4, 3);
-        bool is_replaced = run == 2; /* the copies are made anew before the store is lost */
+    for (unsigned run = 0; run < 4; run++) {
+        struct net *net = net_formed(3 + run % 2, 3);
+        bool is_replaced = run >= 2; /* the removal finishes before the store is lost */
 
         net_fill(net, 3, 10);
         if (!is_replaced)

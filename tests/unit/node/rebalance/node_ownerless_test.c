@@ -131,6 +131,43 @@ TEST(test_D18_the_larger_side_keeps_its_strong_keys)
     }
 }
 
+/* Peers 0 to 2 are one side and peer 3 the other. Peer 4 joins the first, and peer 5 the second. */
+TEST(test_D18_the_larger_side_keeps_its_strong_keys_although_the_sides_have_grown)
+{
+    static const char *const seeds[] = {"", "0", "0", "0", "0", "3"};
+
+    for (unsigned grown = 1; grown <= 3; grown++) {
+        struct net *net = net_new(6, 2, seeds);
+        struct op strong = {.kind = OP_SPACE_PUT,
+                            .ns = slice_text(LOCKS),
+                            .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+
+        for (unsigned i = 0; i < PEERS; i++)
+            net_boot(net, i);
+        net_run(net, 30000);
+        assert_int_equal(net_do(net, 0, &strong)->status, STATUS_OK);
+        for (unsigned i = 0; i < 6; i++)
+            for (unsigned j = 0; j < 6; j++)
+                net->cut[i][j] = (i == 3 || i == 5) != (j == 3 || j == 5);
+        net_run(net, 30000);
+        forget(net, 0, 3);
+        for (unsigned i = 0; i < 3; i++)
+            forget(net, 3, i);
+        for (unsigned i = 0; i < 2; i++)
+            if (grown >> i & 1)
+                net_boot(net, PEERS + i);
+        net_run(net, 60000);
+        assert_int_equal(net_place(net, 0, 4), grown & 1 ? PLACE_ACTIVE : 0);
+        assert_int_equal(net_place(net, 3, 5), grown & 2 ? PLACE_ACTIVE : 0);
+        for (unsigned i = 0; i < KEYS; i++)
+            assert_int_equal(strong_key(net, 0, OP_PUT, i), STATUS_OK);
+        heal(net);
+        for (unsigned i = 0; i < KEYS; i++)
+            assert_int_equal(strong_key(net, i % PEERS, OP_GET, i), STATUS_OK);
+        net_delete(net);
+    }
+}
+
 TEST(test_D18_peers_that_store_nothing_do_not_take_over)
 {
     for (unsigned empty = 0; empty < 2; empty++) {
