@@ -162,8 +162,8 @@ struct seal_opened {
 
 /* seal_datagram_open opens one received packet into `room` of DATAGRAM_SIZE_MAX bytes. Nothing
  * changes unless it opens. OK; BAD for a shape no sender makes; FOREIGN for another magic;
- * UNSUPPORTED for another PEER_PROTOCOL; UNKNOWN_KEY; UNKNOWN_PEER when neither the table nor the packet has the sender's key or
- * epoch, or the table has no room for it; BAD_SEAL; REPLAY. */
+ * UNSUPPORTED for another PEER_PROTOCOL; UNKNOWN_KEY; UNKNOWN_PEER when neither the table nor the
+ * packet has the sender's key or epoch, or the table has no room for it; BAD_SEAL; REPLAY. */
 enum status seal_datagram_open(struct seal *seal, struct slice packet, uint8_t *room,
                                struct seal_opened *opened) MUST_USE;
 

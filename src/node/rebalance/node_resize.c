@@ -71,8 +71,8 @@ void node_resize_inherit(struct node *node)
 
     if (place_replicas_planned(node->place, resize.class) != resize.replicas &&
         place_replicas_planned(node->place, 0) == resize.replicas &&
-        place_spaces_is_together(node->spaces, slice_text(LOG_NAMESPACE)) && node_together_inherits(node) &&
-        node_resize_check(node, resize) == STATUS_OK) {
+        place_spaces_is_together(node->spaces, slice_text(LOG_NAMESPACE)) &&
+        node_together_inherits(node) && node_resize_check(node, resize) == STATUS_OK) {
         node_trace(node, TRACE_RESIZE_QUEUED, place_replicas(node->place, resize.class),
                    resize.replicas, 0);
         node_place_resize(node, resize);

@@ -89,16 +89,6 @@ uint64_t node_wall_ms(const struct node *node);
 /* Tells a peer that what it asked to be stored is durable here, with all that is in this turn. */
 void node_ack(struct node *node, uint64_t to, uint64_t request);
 
-/* --- node_release.c */
-
-/* Records that a peer at this address has another PEER_PROTOCOL, or has completed a handshake. */
-void node_release_refuse(struct node *node, const struct address *from);
-void node_release_accept(struct node *node, struct node_peer *peer, const struct address *from);
-/* Returns whether a member was recently seen running another release. */
-bool node_release_differs(const struct node *node, uint64_t id8);
-/* Returns the name of a peer that is being refused, or an empty label. */
-struct label node_release_refused(const struct node *node);
-
 /* --- node_class.c */
 
 /* The class of replicas of a namespace. */
@@ -379,6 +369,11 @@ bool node_peer_is_draining(struct node *node, uint64_t id8);
 bool node_has_majority(struct node *node, bool (*counts)(struct node *node, uint64_t id8));
 /* Tells whether nothing may pass between us and a peer: by a test, or since it was expelled. */
 bool node_is_blocked(const struct node *node, uint64_t id8);
+/* Records that a peer at this address has another PEER_PROTOCOL, or has completed a handshake. */
+void node_release_refuse(struct node *node, const struct address *from);
+void node_release_accept(struct node *node, struct node_peer *peer, const struct address *from);
+/* Returns whether a member was recently seen running another release. */
+bool node_release_differs(const struct node *node, uint64_t id8);
 /* Ends the waits for a peer's replies after a link has failed. `unsent` is that link if all its
  * messages were still queued, and otherwise 0. */
 void node_peer_lost(struct node *node, uint64_t id8, bool was_ready, link_id unsent);
