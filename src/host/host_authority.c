@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "certs/host_bundle.h"
 #include "certs/host_x509.h"
 #include "core/host_flow.h"
 #include "host.h"
@@ -32,6 +33,8 @@ struct host_authority {
     char names[NAMES_SIZE];   /* in the last certificate of this process; empty: one is due */
     uint64_t issued_ms;       /* of the certificate in the file */
     instant check_at;
+    uint64_t bundle_version; /* see host_bundle_update */
+    bool is_bundle_failing;
     char folder[HOST_PATH_SIZE];
     const char *file; /* in `folder` */
 };
@@ -97,7 +100,7 @@ static enum status authority_write_ca(const struct host_authority *authority)
         return STATUS_IO;
     if (host_file_read(path, old, sizeof old, &size) != STATUS_OK ||
         !slice_equal(slice_of(old, size), buffer_slice(&authority->chain)))
-        status = host_file_replace(authority->folder, CA_FILE, buffer_slice(&authority->chain));
+        status = host_file_publish(authority->folder, CA_FILE, buffer_slice(&authority->chain));
     return status == STATUS_OK && chmod(path, 0644) != 0 ? STATUS_PERMISSION : status;
 }
 
@@ -130,6 +133,18 @@ static enum status authority_issue(struct host *host, const char *names, uint64_
                  authority->folder, host_file_status_text(status));
     authority->is_failing = status != STATUS_OK;
     return status;
+}
+
+static void authority_write_bundle(struct host *host)
+{
+    struct host_authority *authority = host->authority;
+    enum status status = host_bundle_update(authority->folder, buffer_slice(&authority->chain),
+                                            &authority->bundle_version);
+
+    if (status != STATUS_OK && !authority->is_bundle_failing)
+        host_log(&host->log, LEVEL_ERROR, "http.tls.managed: cannot update the CA bundle in %s: %s",
+                 authority->folder, host_file_status_text(status));
+    authority->is_bundle_failing = status != STATUS_OK;
 }
 
 /* --- the CA */
@@ -203,6 +218,8 @@ void host_authority_tick(struct host *host)
     bool is_confirmed = node_wall_status(host->node, host->now, host->wall_ms) == STATUS_OK, is_due;
     char names[NAMES_SIZE], why[EDGE_WHY_SIZE];
 
+    if (authority && authority->chain.size > 0)
+        authority_write_bundle(host);
     if (!authority || (!is_confirmed && !authority->is_self_signed &&
                        now_ms < authority->issued_ms + lifetime_ms / 3))
         return;

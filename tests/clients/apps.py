@@ -3,6 +3,7 @@ import contextlib
 import http.client
 import itertools
 import json
+import os
 import re
 import socket
 import ssl
@@ -275,6 +276,19 @@ def test_a_host_with_a_certificate_needs_no_acme(c, *_):
     c.run("cert", "rm", "*.b.test")
 
 
+def test_the_environment_keeps_the_trust_in_other_servers(c, shop, _):
+    def trusted(path):
+        return set(ssl.create_default_context(cafile=path).get_ca_certs(binary_form=True))
+
+    system, bundle = Path(os.environ["SSL_CERT_FILE"]), Path(shop.env["SSL_CERT_FILE"])
+    assert shop.env["AWS_CA_BUNDLE"] == str(bundle) and "AWS_ENDPOINT_URL" not in shop.env
+    assert shop.env["AWS_ENDPOINT_URL_S3"] == f"https://127.0.0.1:{c.ports[0]['s3']}"
+    assert trusted(bundle) == trusted(system) | trusted(c.ca)
+    replace_system_ca(system)
+    wait_until("the bundle follows", lambda: trusted(bundle) == trusted(system) | trusted(c.ca))
+    assert bundle.stat().st_mode & 0o777 == 0o644
+
+
 def test_celery_gets_a_hint(c, *_):
     assert "ssl_cert_reqs=required" in c.run("app", "add", "tasks").stderr
     c.run("app", "rm", "tasks", "--yes")
@@ -369,6 +383,15 @@ def test_a_peer_that_has_lost_its_disk_does_not_found_a_second_cluster(c, *_):
         assert done.returncode == 78 and "gossamer join" in done.stderr, done
 
 
+def replace_system_ca(path):
+    """The peers take the file in SSL_CERT_FILE for the system's list of CAs."""
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+                    "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=public", "-keyout",
+                    f"{path}.key", "-out", f"{path}.new"], check=True, capture_output=True)
+    os.replace(f"{path}.new", path)
+    os.environ["SSL_CERT_FILE"] = str(path)
+
+
 def shake_hands(c, serials, stop):
     """Runs beside all tests, during which each peer renews its certificate every three seconds."""
     try:
@@ -382,6 +405,7 @@ def shake_hands(c, serials, stop):
 def main():
     tests = [test for name, test in globals().items() if name.startswith("test_")]
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
+        replace_system_ca(Path(folder) / "system.crt")
         c = Cluster(stack, Path(folder) / "old", 3)
         serials, stop = set(), threading.Event()
         stack.callback(stop.set)

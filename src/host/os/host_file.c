@@ -106,7 +106,8 @@ enum status host_file_sync_directory(const char *directory)
     return is_synced ? STATUS_OK : STATUS_IO;
 }
 
-enum status host_file_replace(const char *directory, const char *name, struct slice bytes)
+static enum status file_replace(const char *directory, const char *name, struct slice bytes,
+                                bool is_public)
 {
     char path[HOST_PATH_SIZE], temporary[HOST_PATH_SIZE + 4];
     enum status status;
@@ -121,7 +122,7 @@ enum status host_file_replace(const char *directory, const char *name, struct sl
     fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
     if (fd < 0)
         return errno == ENOENT ? STATUS_IO : host_file_status(errno);
-    status = host_file_write(fd, bytes);
+    status = is_public && fchmod(fd, 0644) != 0 ? STATUS_PERMISSION : host_file_write(fd, bytes);
     if (close(fd) != 0 && status == STATUS_OK)
         status = host_file_status(errno);
     if (status == STATUS_OK && rename(temporary, path) != 0)
@@ -131,4 +132,14 @@ enum status host_file_replace(const char *directory, const char *name, struct sl
         return status;
     }
     return host_file_sync_directory(directory);
+}
+
+enum status host_file_replace(const char *directory, const char *name, struct slice bytes)
+{
+    return file_replace(directory, name, bytes, false);
+}
+
+enum status host_file_publish(const char *directory, const char *name, struct slice bytes)
+{
+    return file_replace(directory, name, bytes, true);
 }

@@ -27,6 +27,8 @@ enum status host_file_read_open(int fd, void *into, size_t size_max, size_t *siz
  * of the directory. After OK the new bytes survive a power cut; after anything else (NO_SPACE,
  * PERMISSION, IO) the old ones are still there, except when only the last fsync failed. */
 enum status host_file_replace(const char *directory, const char *name, struct slice bytes) MUST_USE;
+/* host_file_publish is host_file_replace with the mode 0644. */
+enum status host_file_publish(const char *directory, const char *name, struct slice bytes) MUST_USE;
 /* host_file_sync_directory makes names in a directory durable. OK, IO. */
 enum status host_file_sync_directory(const char *directory) MUST_USE;
 /* Checks whether a path exists. OK, MISSING, or the status of an error that leaves it unknown. */

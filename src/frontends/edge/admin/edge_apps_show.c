@@ -1,6 +1,7 @@
 /* edge_apps_show.c: describes applications, and the environment in which they run. */
 #include <stdlib.h>
 
+#include "ca_bundle.h"
 #include "catalog.h"
 #include "edge_admin.h"
 
@@ -63,22 +64,20 @@ static json_t *env_url(const struct edge *edge, enum edge_listener_id id, const 
                 : NULL;
 }
 
-/* Each runtime has its own variable for a private CA. OpenSSL and Go still find the public ones in
- * the system's directory. */
-static void env_put_ca(const struct edge *edge, json_t *env)
+/* Returns the path of a file beside the peer's certificate, or NULL if that is not managed. */
+static json_t *env_ca(const struct edge *edge, const char *file)
 {
-    static const char *const names[] = {"GOSSAMER_CA", "AWS_CA_BUNDLE", "CONSUL_CACERT",
-                                        "NODE_EXTRA_CA_CERTS", "SSL_CERT_FILE"};
     struct slice folder = edge_setting_text(edge, "http.tls.cert_file");
 
     if (!slice_equal(edge_setting_text(edge, "http.tls.managed"), slice_text("true")))
-        return;
+        return NULL;
     while (folder.size > 0 && folder.data[folder.size - 1] != '/')
         folder.size--;
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        edge_json_put(env, names[i], json_sprintf("%.*sca.crt", (int)folder.size, folder.data));
+    return json_sprintf("%.*s%s", (int)folder.size, folder.data, file);
 }
 
+/* The variables must not affect how the application reaches other servers. So there are none for a
+ * listener that is off, and those that replace the list of trusted CAs name the bundle. */
 json_t *edge_app_environment(const struct edge *edge, const char *host, const struct token *token,
                              struct slice secret)
 {
@@ -86,21 +85,23 @@ json_t *edge_app_environment(const struct edge *edge, const char *host, const st
     struct label keys = app_namespace(token_app(token), APP_KEYS);
     json_t *s3 = env_url(edge, LISTENER_S3, host, "");
     json_t *consul = env_url(edge, LISTENER_CONSUL, host, "");
-    json_t *env;
 
     (void)snprintf(user, sizeof user, "default:%.*s@", (int)secret.size, secret.data);
     app_s3_key(token, id, key);
-    env = EDGE_JSON(
-        {"REDIS_URL", env_url(edge, LISTENER_RESP, host, user)}, {"AWS_ENDPOINT_URL", s3},
-        {"AWS_REGION", json_string("us-east-1")}, {"AWS_DEFAULT_REGION", json_string("us-east-1")},
-        {"AWS_ACCESS_KEY_ID", json_string(id)}, {"AWS_SECRET_ACCESS_KEY", json_string(key)},
-        {"AWS_BUCKET", edge_json_text(token_app(token))},
+    return EDGE_JSON(
+        {"REDIS_URL", env_url(edge, LISTENER_RESP, host, user)}, {"AWS_ENDPOINT_URL_S3", s3},
+        {"AWS_REGION", s3 ? json_string("us-east-1") : NULL},
+        {"AWS_ACCESS_KEY_ID", s3 ? json_string(id) : NULL},
+        {"AWS_SECRET_ACCESS_KEY", s3 ? json_string(key) : NULL},
+        {"AWS_BUCKET", s3 ? edge_json_text(token_app(token)) : NULL},
+        {"AWS_CA_BUNDLE", s3 ? env_ca(edge, APP_CA_BUNDLE) : NULL},
         {"GOSSAMER_ADDR", env_url(edge, LISTENER_HTTP, host, "")},
         {"GOSSAMER_TOKEN", edge_json_text(secret)}, {"GOSSAMER_NAMESPACE", edge_json_label(&keys)},
-        {"CONSUL_HTTP_ADDR", consul},
-        {"CONSUL_HTTP_TOKEN", consul ? edge_json_text(secret) : NULL});
-    env_put_ca(edge, env);
-    return env;
+        {"GOSSAMER_CA", env_ca(edge, "ca.crt")}, {"CONSUL_HTTP_ADDR", consul},
+        {"CONSUL_HTTP_TOKEN", consul ? edge_json_text(secret) : NULL},
+        {"CONSUL_CACERT", consul ? env_ca(edge, "ca.crt") : NULL},
+        {"NODE_EXTRA_CA_CERTS", env_ca(edge, "ca.crt")},
+        {"SSL_CERT_FILE", env_ca(edge, APP_CA_BUNDLE)});
 }
 
 /* --- GET /v1/apps and /v1/apps/{name} */
