@@ -39,6 +39,9 @@ bool backup_rows_append(struct buffer *rows, const struct row *row);
 /* backup_collection_root returns the body of an encoded row if it is the root of a large
  * collection, and otherwise an empty slice. */
 struct slice backup_collection_root(struct slice object);
+/* backup_site_marker returns the body of a row if it is the marker sites/HOST/ID of a deployment,
+ * and otherwise an empty slice. */
+struct slice backup_site_marker(const struct row *row);
 /* backup_strong_object encodes a plain value as the row of a strong key, with a revision below that
  * of any write. It uses the free space of `buffer`, and returns an empty slice if there is none. */
 struct crdt_value;
@@ -142,6 +145,7 @@ struct backup_restore {
     struct slice name; /* the key in it, as in row names; empty: all */
     bool is_prefix;    /* `name` selects all keys that begin with it */
     bool is_replacing; /* the archive also overwrites newer values */
+    bool is_foreign;   /* it is from another cluster, and overwrites nothing; not with the above */
     bool is_data_only; /* leaves out the policies and lifecycle rules of buckets */
     uint64_t number;   /* random and not 0: makes the new names of actors, chunks and extents */
     /* Receives a row that is not sent because the cluster has a newer value. May be NULL. The
@@ -149,6 +153,9 @@ struct backup_restore {
     backup_visit *on_kept;
     /* Returns whether the driver restores a row by other means. May be NULL. */
     bool (*leaves_out)(void *context, const struct row *row);
+    /* Returns whether a namespace had no keys before the restore, which saves reads. May be NULL.
+     */
+    bool (*was_empty)(void *context, struct slice ns);
     /* What the survey has found. */
     uint64_t selected;  /* rows */
     uint64_t live;      /* those of them that have a client's value */
@@ -185,6 +192,10 @@ struct backup_restore {
         struct map types;   /* by NS/NAME up to the type of a field: the type that is shown */
         struct buffer last; /* NS/NAME of the previous row that has a value */
     } hidden;
+    struct {
+        struct buffer root; /* the packed root of the last set or map that was compared */
+        bool is_kept;       /* the cluster has a key of its own with that name */
+    } foreign;
     struct {
         struct map by_path;              /* the selected ones by NS/PATH */
         struct map extents;              /* by NS/ID */

@@ -30,6 +30,7 @@ struct row_info {
     bool is_dead;             /* it is a tombstone or has expired */
     bool has_values;          /* it is not a tombstone, but may have expired */
     bool has_types;           /* crdt_object_types reports one */
+    bool has_elements;        /* it is the root of a set or map */
     uint64_t revision;        /* of a strong key */
     uint64_t origin;          /* the revision at which a client wrote the value; 0: it has none */
     struct slice meta, body;  /* of the value of a strong key */
@@ -116,6 +117,19 @@ enum restore_plan {
 
 /* backup_restore_keep counts and reports a row that is skipped for a newer value. */
 void backup_restore_keep(struct backup_restore *restore, const struct row *row);
+
+/* backup_restore_overwrites returns whether the owners would replace a strong key, whose value has
+ * this `origin`, by one with the archived `revision`. */
+static inline bool backup_restore_overwrites(const struct backup_restore *restore, uint64_t origin,
+                                             uint64_t revision)
+{
+    return restore->is_replacing || (restore->is_foreign ? origin == 0 : origin < revision);
+}
+
+/* backup_foreign_plan returns PLAN_KEEP for the selected rows of a set or map that would change a
+ * key of this cluster, and otherwise PLAN_PLAIN (backup_restore_foreign.c). */
+enum restore_plan backup_foreign_plan(struct backup_restore *restore, const struct row *row,
+                                      const struct row_info *info);
 
 /* Large collections (backup_restore_collection.c). The plan is for a selected root or chunk. The
  * renaming changes the packed row at the offset `start` of the request. */

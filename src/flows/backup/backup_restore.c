@@ -6,7 +6,6 @@
  *   3. Those manifests, between two checks of their chunks. The first check keeps a file without
  *      chunks from replacing an intact one. The second finds chunks that were deleted after it. */
 #include "backup_impl.h"
-#include "catalog.h"
 #include "ensure.h"
 
 #define REQUEST_ROWS_MAX 1000u /* a result names that many rows that it left alone */
@@ -53,16 +52,6 @@ static bool restore_is_deletion(const struct row *row, const struct row_info *in
            !restore_is_internal(row);
 }
 
-/* Returns whether a row is the marker sites/HOST/ID of a deployment. */
-static bool restore_is_marker(const struct row *row, const struct row_info *info)
-{
-    const uint8_t *slash = memchr(row->name.data, '/', row->name.size);
-
-    return slice_equal(row->ns, slice_text(SITE_BUCKET)) && slash &&
-           site_is_id(slice_of(slash + 1, (size_t)(row->name.data + row->name.size - slash - 1))) &&
-           info->kind == ROW_STRONG && info->root.size == 0;
-}
-
 bool backup_restore_survey(struct backup_restore *restore, const struct row *row)
 {
     struct row_info info = backup_row_info(row, restore->base.now_ms);
@@ -74,7 +63,7 @@ bool backup_restore_survey(struct backup_restore *restore, const struct row *row
     restore->selected++;
     restore->deletions += restore_is_deletion(row, &info);
     restore->live += info.is_valid && !info.is_dead && !restore_is_internal(row);
-    if (restore_is_marker(row, &info))
+    if (backup_site_marker(row).size > 0)
         backup_append(&restore->base, &restore->markers, row);
     if (info.has_types)
         backup_hidden_survey(restore, row);
@@ -105,6 +94,7 @@ static void request_send(struct backup_restore *restore)
 
     op.restore.rows = buffer_slice(&restore->request);
     op.restore.replace_id = restore->is_replacing ? restore->number : 0;
+    op.restore.is_foreign = restore->is_foreign;
     restore->is_sending = true;
     backup_ask(&restore->base, &op, request_take_result);
 }
@@ -151,6 +141,8 @@ static bool restore_row(struct backup_restore *restore, const struct row *row,
     enum restore_plan plan = is_collection ? backup_collections_plan(restore, row)
                                            : backup_files_plan(restore, row, info);
 
+    if (plan == PLAN_PLAIN && is_selected)
+        plan = backup_foreign_plan(restore, row, info);
     if (plan == PLAN_NONE)
         return false;
     if (plan == PLAN_LATER || (!is_selected && plan < PLAN_SEND))
@@ -176,7 +168,7 @@ static bool restore_row_first(struct backup_restore *restore, const struct row *
 {
     bool is_element = backup_row_key(row->name).size < row->name.size;
 
-    if ((restore->stage != RESTORE_MARKERS && restore_is_marker(row, info)) ||
+    if ((restore->stage != RESTORE_MARKERS && backup_site_marker(row).size > 0) ||
         (restore->leaves_out && restore->leaves_out(restore->base.flow.context, row)))
         return true;
     if (!restore_is_deletion(row, info) || (is_element && !restore->is_replacing))
@@ -291,6 +283,7 @@ static void restore_each_buffer(struct backup_restore *restore, void (*visit)(st
     visit(&restore->request);
     visit(&restore->block.deletions);
     visit(&restore->hidden.last);
+    visit(&restore->foreign.root);
     visit(&restore->files.manifests);
     visit(&restore->files.renamed);
     visit(&restore->files.walk.extents);

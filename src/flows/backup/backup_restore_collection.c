@@ -30,8 +30,7 @@ void backup_collections_survey(struct backup_restore *restore, const struct row 
             (struct restore_collection){revision, restore->is_replacing ? PLAN_SEND : PLAN_NONE};
 }
 
-/* The owners would leave an existing collection alone unless it is older than the archive, and its
- * chunks would only take up space. */
+/* If the owners would leave the existing collection alone, the chunks would only take up space. */
 static void collections_compare(struct backup_flow *flow, const struct result *result)
 {
     struct backup_restore *restore = (struct backup_restore *)flow;
@@ -40,8 +39,9 @@ static void collections_compare(struct backup_flow *flow, const struct result *r
     struct row present = backup_found_row(result);
     uint64_t origin = backup_row_info(&present, flow->now_ms).origin;
 
-    collection->plan = origin < collection->revision ? PLAN_SEND : PLAN_SKIP;
-    if (origin > collection->revision)
+    collection->plan =
+        backup_restore_overwrites(restore, origin, collection->revision) ? PLAN_SEND : PLAN_SKIP;
+    if (collection->plan == PLAN_SKIP && origin != collection->revision)
         backup_restore_keep(restore, &asked);
 }
 

@@ -195,11 +195,11 @@ static void plan_compare(struct backup_flow *flow, const struct result *result)
 
     if (plan_is_same(restore, file, &saved, &present)) {
         file->plan = PLAN_REPAIR;
-    } else if (present.origin < saved.revision || restore->is_replacing) {
+    } else if (backup_restore_overwrites(restore, present.origin, saved.revision)) {
         file->plan = PLAN_SEND;
         file->mask = restore->number;
     } else {
-        file->plan = present.origin > saved.revision ? PLAN_KEEP : PLAN_SKIP;
+        file->plan = present.origin != saved.revision ? PLAN_KEEP : PLAN_SKIP;
         return;
     }
     manifest = backup_files_renamed(restore, file);
@@ -268,7 +268,7 @@ static void displace_take_row(struct backup_flow *flow, const struct result *res
 
     restore->block.has_displaced = true;
     if (present.kind == ROW_MANIFEST &&
-        (present.origin < restore->block.revision || restore->is_replacing))
+        backup_restore_overwrites(restore, present.origin, restore->block.revision))
         backup_records_displace(restore, &old);
 }
 

@@ -1,5 +1,6 @@
 /* backup_row.c: packs rows, and recognizes those of large collections and files. */
 #include "backup_impl.h"
+#include "catalog.h"
 #include "redis.h"
 
 /* A restored record would make the collector delete chunks whose file is restored later. Access
@@ -118,6 +119,7 @@ struct row_info backup_row_info(const struct row *row, uint64_t now_ms)
     info.is_dead = crdt_object_is_dead(&object, now_ms);
     info.has_values = crdt_object_live_count(&object) > 0;
     info.has_types = crdt_object_types(&object) != 0;
+    info.has_elements = !info.is_dead && crdt_object_types(&object) & CRDT_ROOT_TYPES;
     if (object.value_count == 1 && object.values[0].kind == CRDT_REDIS &&
         redis_has_chunks(object.values[0].body))
         info.root = object.values[0].body;
@@ -129,4 +131,16 @@ struct row_info backup_row_info(const struct row *row, uint64_t now_ms)
 struct slice backup_collection_root(struct slice object)
 {
     return backup_row_info(&(struct row){.object = object}, 0).root;
+}
+
+struct slice backup_site_marker(const struct row *row)
+{
+    const uint8_t *slash = memchr(row->name.data, '/', row->name.size);
+    struct row_info info;
+
+    if (!slice_equal(row->ns, slice_text(SITE_BUCKET)) || !slash ||
+        !site_is_id(slice_of(slash + 1, (size_t)(row->name.data + row->name.size - slash - 1))))
+        return SLICE_NONE;
+    info = backup_row_info(row, 0);
+    return info.kind == ROW_STRONG && info.root.size == 0 ? info.body : SLICE_NONE;
 }

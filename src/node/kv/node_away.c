@@ -18,7 +18,8 @@ static struct slice away_etags(const struct op *op, uint8_t buffer[8 * OP_ETAGS_
 {
     const uint64_t archived[SAVED_FIELDS] = {[SAVED_REVISION] = op->kv.archived.revision,
                                              [SAVED_KIND] = op->kv.archived.type,
-                                             [SAVED_REPLACES] = op->kv.archived.replaces};
+                                             [SAVED_REPLACES] = op->kv.archived.replaces,
+                                             [SAVED_FOREIGN] = op->kv.archived.is_foreign};
     bool is_restore = op_is_update(op, UPDATE_RESTORE);
     size_t count = is_restore ? SAVED_FIELDS : op->etag_count;
 

@@ -428,7 +428,7 @@ enum status node_restore_plan(struct node *node, struct restore_plan *plan)
     }
     if (is_absent || plan->replace)
         return plan_replace(node, plan);
-    if (plan_newest(archive) > plan_newest(present))
+    if (!plan->is_foreign && plan_newest(archive) > plan_newest(present))
         return plan_merge(node, plan);
     plan->step = plan_leave(present, archive);
     return STATUS_OK;

@@ -165,6 +165,7 @@ struct restore_plan {
     uint64_t kept_ms; /* no such event can hide the tombstone of an older write (node_gc_kept_ms) */
     uint64_t stamp;   /* not 0: a fresh timestamp, which a value needs to win by last writer wins */
     bool is_moving;   /* even such a tombstone may be on its way from another partition */
+    bool is_foreign;  /* as in the op */
     bool has_history; /* a row that is written becomes a new version */
     enum restore_step {
         RESTORE_WRITE, /* node->object_a is to be written */
@@ -173,7 +174,7 @@ struct restore_plan {
     } step;
 };
 /* MESSAGE_OP carries kv.archived of an UPDATE_RESTORE in place of entity tags, in this order. */
-enum saved_field { SAVED_REVISION, SAVED_KIND, SAVED_REPLACES, SAVED_FIELDS };
+enum saved_field { SAVED_REVISION, SAVED_KIND, SAVED_REPLACES, SAVED_FOREIGN, SAVED_FIELDS };
 /* Its answers when the key is left alone: it has the archived value, or another one. */
 #define SAVED_SAME "same"
 #define SAVED_KEPT "kept"

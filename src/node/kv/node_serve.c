@@ -54,6 +54,7 @@ static void serve_decode_shared(const struct message_op *asked, struct op *op)
     op->kv.archived.revision = op->etags[SAVED_REVISION];
     op->kv.archived.type = (enum value_type)(uint8_t)op->etags[SAVED_KIND];
     op->kv.archived.replaces = op->etags[SAVED_REPLACES] != 0;
+    op->kv.archived.is_foreign = op->etags[SAVED_FOREIGN] != 0;
     op->etag_count = 0;
 }
 

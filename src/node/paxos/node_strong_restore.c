@@ -69,7 +69,9 @@ static const char *archived_refusal(const struct op *op, const struct crdt_value
         return SAVED_SAME;
     if (value->kind != CRDT_TOMBSTONE && archived_is_absent(object))
         return NULL;
-    /* The table of another cluster would also remove the entries that it does not have. */
+    if (op->kv.archived.is_foreign)
+        return SAVED_KEPT;
+    /* An archived table would also remove the entries that it does not have. */
     if (present->kind == CRDT_TABLE && value->kind == CRDT_TABLE && !archived_follows(op, order))
         return SAVED_KEPT;
     return crdt_order_origin(order) > op->kv.archived.revision ? SAVED_KEPT : NULL;

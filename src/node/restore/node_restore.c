@@ -145,6 +145,7 @@ static void restore_fill(struct node *node, struct node_task *task)
             break; /* its chunks come before it, and must be durable first */
         op.restore.replace_id =
             node_restore_is_internal(row.ns, row.name) ? 0 : task->op.restore.replace_id;
+        op.restore.is_foreign = task->op.restore.is_foreign;
         op.writer = task->op.writer;
         op.ns = row.ns;
         op.key = node_restore_name(node, &row);

@@ -91,7 +91,7 @@ void node_restore_check_root(struct node *node, struct node_task *child)
  * --replace removes it if it would hide the archived row. */
 
 /* The archive's own hidden rows must not count as newer ones. `gossamer restore` leaves them out.
- */
+ * For a row of another cluster, every row of this one counts as newer. */
 uint64_t node_restore_field_stamp(struct node *node, const struct node_task *child)
 {
     const struct node_task *task = node_task_find(node, child->origin);
@@ -100,7 +100,7 @@ uint64_t node_restore_field_stamp(struct node *node, const struct node_task *chi
                    node_row_collection(child->op.key) == CRDT_MAP &&
                    (child->op.restore.replace_id || crdt_object_types(&node->object_a) == 0) &&
                    crdt_object_types(&node->object_b) != 0
-               ? crdt_object_stamp_max(&node->object_b)
+               ? child->op.restore.is_foreign ? 1 : crdt_object_stamp_max(&node->object_b)
                : 0;
 }
 

@@ -132,7 +132,8 @@ static void restore_propose(struct node *node, struct node_task *child)
                      .key = child->op.key,
                      .kv.archived = {.revision = order.revision,
                                      .type = (enum value_type)value.kind,
-                                     .replaces = child->op.restore.replace_id != 0},
+                                     .replaces = child->op.restore.replace_id != 0,
+                                     .is_foreign = child->op.restore.is_foreign},
                      .kv.fence = RESTORE_ROW(child)->is_unfenced ? (struct dot){0} : order.fence,
                      .kv.expires_ms = value.expires,
                      .kv.meta = value.meta,
@@ -286,7 +287,9 @@ static enum status restore_plan_internal(struct node *node, const struct node_ta
 
     plan->step = RESTORE_SAME;
     if (crdt_object_is_dead(saved, node_wall_ms(node)) ||
-        (is_page ? restore_page_is_safe(node, present) : crdt_object_dominates(present, saved)))
+        (is_page ? restore_page_is_safe(node, present)
+                 : crdt_object_dominates(present, saved) ||
+                       (plan->is_foreign && present->entry_count > 0)))
         return STATUS_OK;
     plan->step = RESTORE_WRITE;
     if (is_page)
@@ -301,6 +304,7 @@ static void restore_decide(struct node *node, struct node_task *child,
 {
     struct restore_plan plan = {.archived = blob_slice(child->object),
                                 .replace = child->op.restore.replace_id,
+                                .is_foreign = child->op.restore.is_foreign,
                                 .epoch = restore_epoch(node, child),
                                 .kept_ms = child->row.kept_ms,
                                 .is_moving = RESTORE_ROW(child)->is_moving};
@@ -317,7 +321,8 @@ static void restore_decide(struct node *node, struct node_task *child,
     if (crdt_object_decode(plan.present, present) != STATUS_OK)
         ensure_unreachable(); /* the scan has encoded it */
     if (restore_is_ordered(node, child)) {
-        if (crdt_order_version(present) < crdt_order_version(saved))
+        if (crdt_order_version(present) < crdt_order_version(saved) &&
+            (!plan.is_foreign || present->entry_count == 0))
             restore_decided(node, child, NULL);
         else if (is_live && crdt_order_revision(present) == crdt_order_revision(saved))
             restore_leave(node, child, false);
