@@ -1,7 +1,7 @@
 # Three peers in the current namespace. In a checkout, run:
 #
 #   gossamerd keygen configs/kubernetes/cluster.key
-#   openssl rand -hex 24 >configs/kubernetes/token
+#   (umask 077; set -C; openssl rand -hex 24 >configs/kubernetes/token)
 #   kubectl apply -k configs/kubernetes
 #   kubectl exec gossamer-0 -- gossamer status
 apiVersion: kustomize.config.k8s.io/v1beta1

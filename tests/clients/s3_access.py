@@ -152,7 +152,7 @@ def test_a_restore_makes_an_existing_bucket_public_only_with_replace(c):
     assert fetch(url(c, "former/k"))[0] == 404
     c.s3.delete_bucket(Bucket="former")
     c.tool("restore", c.folder / "former")
-    assert fetch(url(c, "former/k"))[0] == 404
+    assert fetch(url(c, "former/k"))[0] == 403
 
 
 def test_concurrent_commands_each_make_their_prefix_public(c):

@@ -123,7 +123,7 @@ static bool archive_write(struct archive *archive, struct slice bytes)
  * backup has the file, or has just renamed it. */
 static FILE *archive_private(const char *path)
 {
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    int fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     struct stat opened, named;
     FILE *file = NULL;
 
@@ -312,6 +312,16 @@ bool archive_open(struct archive *archive, const char *path, const uint8_t *key)
     archive_begin(archive, preface, key);
     archive->at = sizeof(preface);
     return true;
+}
+
+bool archive_may_be_encrypted(const char *path)
+{
+    struct archive archive;
+    bool is_open = archive_open(&archive, path, NULL);
+    bool may_be = !is_open && (archive.is_encrypted || archive.s3);
+
+    archive_close(&archive);
+    return may_be;
 }
 
 /* Reads a whole block into `packed`. */

@@ -33,6 +33,7 @@ enum archive_kind {
     ARCHIVE_PARENT = 6,
     ARCHIVE_EDITS = 7,
     ARCHIVE_METADATA = 8,
+    ARCHIVE_TORN = 9,
 };
 
 struct archive_totals {
@@ -72,6 +73,8 @@ bool archive_finish(struct archive *archive);
 enum status archive_identify(const char *path) MUST_USE;
 /* archive_open opens a file to be read. `key` must be NULL exactly if it is not encrypted. */
 bool archive_open(struct archive *archive, const char *path, const uint8_t *key);
+/* archive_may_be_encrypted returns whether an archive is encrypted, or is in S3 and unreadable. */
+bool archive_may_be_encrypted(const char *path);
 /* archive_next reads the next block into `bytes`, which live until the next call. OK; END: that was
  * all, and the totals are right; BAD: `trouble` says what is wrong. */
 enum status archive_next(struct archive *archive, enum archive_kind *kind,

@@ -4,6 +4,7 @@
 #include "cli_backup.h"
 
 #include <errno.h>
+#include <sodium.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 
@@ -167,9 +168,17 @@ static bool backup_check_written(const struct chain_writer *writer, bool is_writ
     return is_written;
 }
 
-static bool backup_put_block(void *writer, struct slice rows)
+static bool backup_put_block(void *context, struct slice rows)
 {
-    return backup_check_written(writer, chain_put(writer, rows));
+    struct chain_writer *writer = context;
+    buffer_auto copy = {.max = SIZE_MAX};
+
+    if (writer->archive.is_encrypted)
+        return backup_check_written(writer, chain_put(writer, rows));
+    if (buffer_append(&copy, rows.data, rows.size) && cli_redact_rows(&copy))
+        return backup_check_written(writer, chain_put(writer, buffer_slice(&copy)));
+    (void)cli_out_of_memory();
+    return false;
 }
 
 static bool backup_put_scan_end(void *writer)
@@ -249,15 +258,6 @@ static int backup_nothing(const struct cli *cli)
                     "namespace \"%s\" is empty", ns);
 }
 
-static bool backup_is_encrypted(const char *path)
-{
-    struct archive archive;
-    bool is_encrypted = !archive_open(&archive, path, NULL) && archive.is_encrypted;
-
-    archive_close(&archive);
-    return is_encrypted;
-}
-
 /* Only an earlier backup is overwritten. It may be the only one, so a user at a terminal is asked.
  */
 static int backup_consent(const struct backup *backup)
@@ -286,8 +286,10 @@ static int backup_consent(const struct backup *backup)
         return cli_fail(CLI_USAGE,
                         "name its directory to add a backup, or pass --verify to check it",
                         "%s belongs to a series of backups; it was not overwritten", path);
-    if (!cli->options[OPTION_NO_ENCRYPTION] && !backup->key.bytes && backup_is_encrypted(path))
-        fprintf(stderr, "warning: %s is encrypted, but the new backup has no key\n", path);
+    if (!backup->key.bytes && archive_may_be_encrypted(path))
+        return cli_fail(CLI_USAGE, "pass --key-file, choose another file name, or remove the file",
+                        "%s is encrypted, but the new backup has no key; it was not overwritten",
+                        path);
     return cli_consent(cli, "This will overwrite %s (%lld bytes).", path,
                        (long long)before.st_size);
 }
@@ -330,6 +332,26 @@ static int backup_options(struct backup *backup)
     return CLI_DONE;
 }
 
+static bool backup_is_torn(const struct backup *backup)
+{
+    return backup->snapshot.has_clock_error || backup->has_misdated;
+}
+
+/* A partial backup gets a name of its own if it would overwrite a file, which may be better. */
+static bool backup_finish(struct backup *backup)
+{
+    struct archive *archive = &backup->writer.archive;
+    size_t size = strlen(archive->path);
+
+    if ((backup_is_torn(backup) || backup->incomplete > 0) && !backup->has_destination &&
+        archive_identify(archive->path) == STATUS_OK) {
+        snprintf(archive->path + size, sizeof(archive->path) - size, ".%08x", randombytes_random());
+        memcpy(backup->plan.path, archive->path, sizeof(archive->path));
+    }
+    return (!backup_is_torn(backup) || archive_put(archive, ARCHIVE_TORN, slice_text(""))) &&
+           chain_finish(&backup->writer);
+}
+
 static int backup_write(struct backup *backup)
 {
     const struct cli *cli = backup->cli;
@@ -351,7 +373,7 @@ static int backup_write(struct backup *backup)
     cli_snapshot_close(&backup->snapshot);
     if (code == CLI_DONE && !may_be_empty && writer->totals.rows == 0)
         code = backup_nothing(cli);
-    if (code == CLI_DONE && !chain_finish(writer))
+    if (code == CLI_DONE && !backup_finish(backup))
         code = cli_fail(CLI_FAILURE, NULL, "%s", writer->archive.trouble);
     return code == CLI_DONE && backup->has_destination ? destination_confirm(&backup->destination)
                                                        : code;
@@ -384,7 +406,7 @@ static int backup_report(const struct backup *backup)
                         "%u %s incomplete in the backup, because chunks are missing from the "
                         "cluster or were replaced too often",
                         backup->incomplete, backup->incomplete == 1 ? "file is" : "files are");
-    if (code == CLI_DONE && (backup->snapshot.has_clock_error || backup->has_misdated))
+    if (code == CLI_DONE && backup_is_torn(backup))
         code = cli_fail(
             CLI_PARTIAL,
             backup->has_misdated
@@ -436,6 +458,7 @@ static int backup_prune(struct backup *backup)
         spare_before = &destination->added; /* the loss happened while this backup ran */
     else if (backup->loss_ms > 0)
         spare_before = &destination->after_loss;
+    destination->is_plain = !backup->key.bytes;
     if (code == CLI_DONE)
         code = destination_prune(destination, backup->keep,
                                  backup->cli->options[OPTION_FORCE] ? NULL : spare_before, &spared);

@@ -113,9 +113,8 @@ struct cli_seeded {
 };
 /* cli_seeded_note examines a row, whose object is decoded in `object`. */
 void cli_seeded_note(struct cli_seeded *seeded, struct row row, const struct crdt_object *object);
-/* cli_seeded_report warns about those rows unless the archive's `header` names this cluster. */
-void cli_seeded_report(const struct cli_seeded *seeded, const struct cli *cli,
-                       const json_t *header);
+/* cli_seeded_report warns about those rows after a restore into another cluster. */
+void cli_seeded_report(const struct cli_seeded *seeded);
 
 /* --- archives and settings */
 
@@ -134,6 +133,7 @@ struct cli_backup_source {
     /* What the verification found: */
     uint8_t salt[HASH_SEED_SIZE];
     struct archive_totals totals;
+    bool is_torn;   /* it may contain a part of a transaction */
     json_t *header; /* the caller frees it; may be NULL */
 };
 /* cli_archive_verify reads the whole archive that the first argument names, with its ancestors, and
@@ -172,8 +172,16 @@ int cli_settings_warn_unsaved(const struct cli *cli, const json_t *saved, const 
 int cli_metadata_put(const struct cli *cli, struct archive *archive);
 /* cli_metadata_note adds the lists of a METADATA block to the object `saved`. */
 void cli_metadata_note(json_t *saved, struct slice block);
-/* cli_metadata_restore applies those lists, unless the archive's `header` names this cluster. */
-int cli_metadata_restore(const struct cli *cli, const json_t *header, const json_t *saved);
+/* cli_metadata_restore applies those lists to another cluster than the archive's. Unless
+ * `gives_access`, it applies only the indexes, and names what the cluster lacks. */
+int cli_metadata_restore(const struct cli *cli, const json_t *saved, bool gives_access);
+
+/* --- secrets in an archive that is not encrypted (cli_redact.c) */
+
+/* cli_redact_route removes a route's passwords and header values. False: it had none. */
+bool cli_redact_route(json_t *route);
+/* cli_redact_rows does that for the routes that sites record in packed rows. False: it failed. */
+bool cli_redact_rows(struct buffer *rows);
 
 /* --- daily backups (cli_plan.c, cli_plan_agent.c). `state` is the body of GET /v1/backups. */
 

@@ -59,7 +59,7 @@ int cli_backup_keygen(struct cli *cli)
         return code;
     randombytes_buf(key.buffer, sizeof(key.buffer));
     sodium_bin2hex(hex, sizeof(hex), key.buffer, sizeof(key.buffer));
-    if (cli->is_json)
+    if (cli->is_json && !cli->options[OPTION_SAVE])
         return cli_put_json(json_pack("{s:s}", "key", hex));
     puts(hex);
     return CLI_DONE;

@@ -462,6 +462,7 @@ bool destination_before(const struct destination *destination, const char *name,
 int destination_prune(struct destination *destination, unsigned long keep,
                       const struct destination_entry *spare_before, unsigned long *spared)
 {
+    char path[ARCHIVE_PATH_MAX];
     unsigned long kept = 0;
     int code = CLI_DONE;
 
@@ -474,6 +475,11 @@ int destination_prune(struct destination *destination, unsigned long keep,
         if (kept < keep || entry->number >= destination->added.number) {
             entry->is_kept = true;
             kept += entry->length > 0;
+        }
+        if (!entry->is_kept && destination->is_plain &&
+            archive_may_be_encrypted(entry_path(destination, entry, path))) {
+            fprintf(stderr, "kept %s, which only an encrypted backup may replace\n", entry->name);
+            entry->is_kept = true;
         }
         if (entry->is_kept && entry->parent)
             entry->parent->is_kept = true;

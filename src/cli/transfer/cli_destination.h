@@ -28,6 +28,7 @@ struct destination {
     size_t count;
     struct destination_entry added;      /* the backup that is being written */
     struct destination_entry after_loss; /* see destination_note_loss */
+    bool is_plain; /* `added` is not encrypted, so it takes the place of no encrypted backup */
 };
 
 /* destination_is_path returns whether a path names a destination, and not one archive. */

@@ -1,6 +1,7 @@
 /* cli_metadata.c: what a backup needs besides keys to bring a service back: indexes, routes,
  * certificates and credentials. Its METADATA block has each list as the API returns it, and a
- * restore sends each item back.
+ * restore sends each item back. An archive that is not encrypted has no secrets, and names what it
+ * lacks in the list `omitted`.
  *
  * A restore applies them after the rows, so that no application starts on a part of its data. It
  * does so only in another cluster: in the same one, what is missing was removed on purpose. */
@@ -12,6 +13,8 @@
 
 #define CERT_AUTHORITY "@ca" /* the name of the cluster's CA in the API */
 #define AUTHORITY_WAIT_S 30
+#define OMITTED "omitted"
+#define OMITTED_SHOWN 20u /* items that a message names */
 
 /* The restore of one list. */
 struct metadata {
@@ -28,19 +31,19 @@ static metadata_restore restore_index, restore_route, restore_s3_key, restore_to
 static const struct metadata_list {
     const char *name, *title;  /* in the block, and for people */
     const char *path, *member; /* of the API */
+    const char *id; /* the member that identifies an item; NULL: the list gives no access */
     metadata_restore *restore;
-    bool has_secrets, needs_encryption;
+    bool has_secrets;
 } lists[] = {
-    {"indexes", "indexes", "/v1/indexes", "indexes", restore_index, false, false},
-    {"routes", "routes and sites", "/v1/routes", "routes", restore_route, false, false},
-    {"s3_keys", "S3 keys", "/v1/s3/keys", "keys", restore_s3_key, true, false},
-    {"tokens", "tokens", "/v1/tokens", "tokens", restore_token, true, false},
-    {"certificates", "certificates", "/v1/certificates", "certificates", restore_certificate, true,
-     true},
+    {"indexes", "indexes", "/v1/indexes", "indexes", NULL, restore_index, false},
+    {"routes", "routes and sites", "/v1/routes", "routes", "id", restore_route, false},
+    {"s3_keys", "S3 keys", "/v1/s3/keys", "keys", "access_key_id", restore_s3_key, true},
+    {"tokens", "tokens", "/v1/tokens", "tokens", "id", restore_token, true},
+    {"certificates", "certificates", "/v1/certificates", "certificates", "name",
+     restore_certificate, true},
 };
 #define LISTS (sizeof(lists) / sizeof(*lists))
 
-/* Sets `items` to NULL if the peer is too old for the request. */
 static int metadata_read(const struct cli *cli, const struct metadata_list *list, bool with_secrets,
                          json_t **items)
 {
@@ -55,12 +58,53 @@ static int metadata_read(const struct cli *cli, const struct metadata_list *list
         cli_ask_with_retries(cli, &(struct cli_request){.method = "GET", .path = path}, 0, &reply);
     json = code == CLI_DONE && reply.status == 200 ? cli_reply_parse(&reply) : NULL;
     *items = json_incref(json_object_get(json, list->member));
-    if (code == CLI_DONE && reply.status > 400 && reply.status != 404)
+    if (code == CLI_DONE && reply.status >= 400 && reply.status != 404)
         return cli_problem(cli, &reply);
     return cli_is_true(json, "truncated")
                ? cli_fail(CLI_FAILURE, NULL, "there are more %s than the peer can list",
                           list->title)
                : code;
+}
+
+/* The token of a machine is valid only in its own cluster. */
+static bool metadata_is_machine(const struct metadata_list *list, const json_t *item)
+{
+    return list->restore == restore_token &&
+           strncmp(CLI_TEXT(item, "name"), CLI_MACHINE_TOKEN, strlen(CLI_MACHINE_TOKEN)) == 0;
+}
+
+/* Adds an item to a list of the form {"list": TITLE, "name": NAME}. */
+static void metadata_name(json_t *names, const char *title, const json_t *item)
+{
+    (void)json_array_append_new(
+        names, json_pack("{s:s, s:s}", "list", title, "name",
+                         CLI_TEXT(item, cli_string(item, "name") ? "name" : "id")));
+}
+
+/* Prints such a list with one line for each title. */
+static void metadata_report(const json_t *names, const char *heading, const char *hint)
+{
+    const char *title = "";
+    size_t at, count = 0;
+    json_t *item;
+
+    if (json_array_size(names) == 0)
+        return;
+    fputs(heading, stderr);
+    json_array_foreach (names, at, item) {
+        count = cli_has_text(item, "list", title) ? count + 1 : 0;
+        title = cli_string(item, "list") ? cli_string(item, "list") : "";
+        if (count == 0) {
+            fputs("\n  ", stderr);
+            cli_plain(stderr, slice_text(title), false);
+        }
+        if (count <= OMITTED_SHOWN) {
+            fputs(count == 0 ? ": " : ", ", stderr);
+            cli_plain(stderr, slice_text(count < OMITTED_SHOWN ? CLI_TEXT(item, "name") : "..."),
+                      false);
+        }
+    }
+    fprintf(stderr, "\nhint: %s\n", hint);
 }
 
 /* --- backing up */
@@ -84,25 +128,44 @@ static int metadata_put_list(struct archive *archive, const char *name, const js
     return CLI_DONE;
 }
 
+/* Removes the secrets of a list, and names their items in `omitted`. */
+static void metadata_redact(const struct metadata_list *list, json_t *items, json_t *omitted)
+{
+    json_t *item;
+    size_t at;
+
+    json_array_foreach (items, at, item) {
+        if (list->has_secrets && !metadata_is_machine(list, item))
+            metadata_name(omitted, list->title, item);
+        if (list->restore == restore_route && cli_redact_route(item)) {
+            metadata_name(omitted, "passwords and header values of routes", item);
+            (void)json_object_set_new(item, "redacted", json_true());
+        }
+    }
+    if (list->has_secrets)
+        (void)json_array_clear(items);
+}
+
 int cli_metadata_put(const struct cli *cli, struct archive *archive)
 {
+    json_auto_t *omitted = json_array();
     int code = CLI_DONE;
 
     for (const struct metadata_list *list = lists; code == CLI_DONE && list < lists + LISTS;
          list++) {
-        bool is_left_out = list->needs_encryption && !archive->is_encrypted;
-        json_auto_t *items = NULL, *plain = NULL;
+        json_auto_t *items = NULL;
 
-        code = metadata_read(cli, list, !is_left_out, &items);
-        if (code == CLI_DONE && !items && list->has_secrets)
-            code = metadata_read(cli, list, false, &plain);
-        if (json_array_size(plain) > 0 || (is_left_out && json_array_size(items) > 0))
-            fprintf(stderr, "warning: the backup has no %s, because %s\n", list->title,
-                    is_left_out ? "it is not encrypted" : "the peer has an older version");
-        if (code == CLI_DONE && !is_left_out)
+        code = metadata_read(cli, list, archive->is_encrypted, &items);
+        if (!archive->is_encrypted)
+            metadata_redact(list, items, omitted);
+        if (code == CLI_DONE)
             code = metadata_put_list(archive, list->name, items);
     }
-    return code;
+    if (code != CLI_DONE)
+        return code;
+    metadata_report(omitted, "note: the backup is not encrypted, so it leaves out these secrets:",
+                    "to include them, pass --key-file; `gossamer backups keygen` makes a key");
+    return metadata_put_list(archive, OMITTED, omitted);
 }
 
 /* --- restoring */
@@ -145,14 +208,21 @@ static void restore_index(struct metadata *job, json_t *item)
     metadata_send(job, &(struct cli_request){.method = "PUT", .path = path}, path);
 }
 
+/* A route below a protected one must state its own access rules, even if it has none. */
 static void restore_route(struct metadata *job, json_t *item)
 {
+    static const char *const access[] = {"basic_auth", "allow", "deny"};
     char path[CLI_URL_MAX];
 
-    if (!metadata_may_write(job, "id", item))
+    if (!metadata_may_write(job, "id", item) ||
+        (cli_is_true(item, "redacted") && metadata_find(job->existing, "id", item)))
         return;
     cli_url(path, "/v1/routes/", slice_text(CLI_TEXT(item, "id")));
     (void)json_object_del(item, "id");
+    (void)json_object_del(item, "redacted");
+    for (size_t i = 0; i < sizeof(access) / sizeof(*access); i++)
+        if (!json_object_get(item, access[i]) && !json_object_get(item, "tcp"))
+            (void)json_object_set_new(item, access[i], json_null());
     if (json_object_get(item, "redirect"))
         (void)json_object_del(item, "service");
     metadata_send(job, &(struct cli_request){.method = "PUT", .path = path, .json = item}, path);
@@ -179,8 +249,6 @@ static void restore_token(struct metadata *job, json_t *item)
 {
     json_auto_t *body = json_copy(item);
 
-    if (strncmp(CLI_TEXT(item, "name"), CLI_MACHINE_TOKEN, strlen(CLI_MACHINE_TOKEN)) == 0)
-        return; /* its machine is not in this cluster */
     (void)json_object_del(body, "id");
     if (json_string_length(json_object_get(body, "prefix")) == 0)
         (void)json_object_del(body, "prefix");
@@ -220,7 +288,8 @@ static bool metadata_takes_tokens(const struct metadata *job)
         json_string_length(json_object_get(file, "value")) > 0)
         return true;
     fputs("note: the tokens were not restored, because this cluster needs none; to get them, run "
-          "`gossamer token add ops admin` and restore again\n",
+          "`gossamer token add ops admin` and restore again, "
+          "with --replace\n",
           stderr);
     return false;
 }
@@ -255,26 +324,17 @@ static void metadata_await_authority(const struct cli *cli, const json_t *member
     close(fd);
 }
 
-/* Replaces the cluster's CA, unless an application of this cluster relies on it. This comes last,
- * because a remote client no longer trusts the peers afterwards. */
+/* Replaces the cluster's CA. This comes last, because a remote client no longer trusts the peers
+ * afterwards. */
 static void metadata_restore_authority(struct metadata *job, const json_t *saved,
                                        const json_t *existing)
 {
     json_auto_t *wanted = json_pack("{s:s}", "name", CERT_AUTHORITY), *members = NULL;
     const json_t *old = metadata_find(json_object_get(saved, "certificates"), "name", wanted);
     const json_t *own = metadata_find(json_object_get(existing, "certificates"), "name", wanted);
-    json_t *token;
-    size_t at;
 
     if (!old || !own || json_equal(json_object_get(old, "issuer"), json_object_get(own, "issuer")))
         return;
-    json_array_foreach (json_object_get(existing, "tokens"), at, token)
-        if (CLI_TEXT(token, "prefix")[0] == '@' && !job->cli->options[OPTION_REPLACE] &&
-            !metadata_find(json_object_get(saved, "tokens"), "id", token)) {
-            fputs("note: this cluster keeps its CA, because it has applications of its own\n",
-                  stderr);
-            return;
-        }
     members = cli_get_quietly(job->cli, "/v1/members");
     certificate_send(job, old, true);
     if (job->restored == 0)
@@ -294,33 +354,52 @@ void cli_metadata_note(json_t *saved, struct slice block)
             (void)json_object_set(saved, name, items);
 }
 
-int cli_metadata_restore(const struct cli *cli, const json_t *header, const json_t *saved)
+/* Restores a list. Unless `withheld` is NULL, it names the missing items there instead. */
+static void metadata_restore_list(struct metadata *job, const struct metadata_list *list,
+                                  const json_t *items, json_t *withheld)
 {
-    json_auto_t *self = NULL, *existing = json_object();
-    struct metadata job = {.cli = cli};
-    int code = json_object_size(saved) > 0 ? cli_get_patiently(cli, "/v1/self", &self) : CLI_DONE;
+    json_t *item;
+    size_t at;
 
-    if (!cli_string(self, "founding_id") ||
-        json_equal(json_object_get(self, "founding_id"), json_object_get(header, "founding_id")))
-        return code;
-    for (const struct metadata_list *list = lists; code == CLI_DONE && list < lists + LISTS;
-         list++) {
-        json_t *items = json_object_get(saved, list->name), *own = NULL;
+    if (!items || (!withheld && list->restore == restore_token && !metadata_takes_tokens(job)))
+        return;
+    json_array_foreach (items, at, item) {
+        if (metadata_is_machine(list, item))
+            continue;
+        if (!withheld || !list->id)
+            list->restore(job, item);
+        else if (!metadata_find(job->existing, list->id, item))
+            metadata_name(withheld, list->title, item);
+    }
+    if (job->restored > 0)
+        fprintf(stderr, "restored %s: %u\n", list->title, job->restored);
+    job->restored = 0;
+}
+
+int cli_metadata_restore(const struct cli *cli, const json_t *saved, bool gives_access)
+{
+    json_auto_t *existing = json_object(), *withheld = gives_access ? NULL : json_array();
+    struct metadata job = {.cli = cli};
+    int code = CLI_DONE;
+
+    for (const struct metadata_list *list = lists;
+         json_object_size(saved) > 0 && code == CLI_DONE && list < lists + LISTS; list++) {
+        json_t *own = NULL;
 
         code = metadata_read(cli, list, false, &own);
         (void)json_object_set_new(existing, list->name, own);
         job.existing = own;
-        if (code != CLI_DONE || !items ||
-            (list->restore == restore_token && !metadata_takes_tokens(&job)))
-            continue;
-        for (size_t i = 0; i < json_array_size(items); i++)
-            list->restore(&job, json_array_get(items, i));
-        if (job.restored > 0)
-            fprintf(stderr, "restored %s: %u\n", list->title, job.restored);
-        job.restored = 0;
+        if (code == CLI_DONE)
+            metadata_restore_list(&job, list, json_object_get(saved, list->name), withheld);
     }
-    if (code == CLI_DONE)
+    if (code == CLI_DONE && gives_access)
         metadata_restore_authority(&job, saved, existing);
+    metadata_report(withheld, "note: this cluster is not new, so these were not restored:",
+                    "--replace restores them, even if they were revoked or removed here");
+    metadata_report(json_object_get(saved, OMITTED),
+                    "warning: the backup is not encrypted, so it lacks these secrets:",
+                    "create new ones with `token add`, `s3 key add`, `app rotate`, `cert add` and "
+                    "`route add`; until then, these routes accept no password");
     return code == CLI_DONE && job.failed > 0
                ? cli_fail(CLI_PARTIAL, "remove the causes above, and restore again",
                           "all keys were restored, but %u other items were not", job.failed)

@@ -20,6 +20,9 @@ struct restore {
     struct cli_listeners listeners;
     bool has_listeners; /* they have been opened */
     bool has_noted_rules;
+    bool is_foreign;   /* the archive is from another cluster */
+    bool gives_access; /* credentials, routes and the rules of buckets may come back */
+    json_t *empty;     /* the set of the archive's namespaces that had no keys here; or NULL */
     json_t *kept_keys;
     json_t *metadata; /* the lists of the METADATA blocks */
     json_t *existing; /* the settings that the cluster's namespaces had before, by their names */
@@ -149,6 +152,62 @@ static int restore_confirm(const struct restore *restore)
         (unsigned long long)restore->flow.selected);
 }
 
+/* --- the cluster */
+
+/* Returns whether the audit log shows only the steps that set up a cluster. Anything else may have
+ * revoked or removed what the archive would bring back. */
+static bool restore_has_no_past(const struct cli *cli)
+{
+    static const char *const harmless[] = {
+        "member.",       "config.",    "cluster-key.", "token.add",   "certificate.add",
+        "namespace.set", "s3-key.add", "index.add",    "backups.set", "secrets.export"};
+    json_auto_t *page = cli_get_quietly(cli, "/v1/audit?limit=1000");
+    json_t *entries = json_object_get(page, "entries"), *entry;
+    size_t at, count = 0;
+
+    json_array_foreach (entries, at, entry)
+        for (size_t i = 0; i < sizeof(harmless) / sizeof(*harmless); i++)
+            count +=
+                slice_has_prefix(slice_text(CLI_TEXT(entry, "action")), slice_text(harmless[i]));
+    return entries && count == json_array_size(entries) && !cli_string(page, "next");
+}
+
+/* Compares the cluster with the archive, before anything is written. A plain restore gives access
+ * only in a new cluster. An archive of 0.1.0 has no founding id, so it counts as foreign. */
+static int restore_examine(struct restore *restore)
+{
+    const struct cli *cli = restore->cli;
+    json_auto_t *self = NULL, *used = NULL;
+    int code = cli_get_patiently(cli, "/v1/self", &self);
+    unsigned percent;
+    const char *name;
+    json_t *value;
+
+    restore->is_foreign = !json_equal(json_object_get(self, "founding_id"),
+                                      json_object_get(restore->source.header, "founding_id"));
+    restore->flow.is_foreign = restore->is_foreign && !restore->flow.is_replacing;
+    restore->gives_access = restore->flow.is_replacing;
+    if (code != CLI_DONE || !restore->flow.is_foreign)
+        return code;
+    restore->empty = json_object();
+    used = cli_census(cli, &percent);
+    json_object_foreach (restore->namespaces, name, value)
+        if (name[0] != '_' && (!restore->ns[0] || strcmp(name, restore->ns) == 0))
+            (void)json_object_set(cli_census_is_empty(cli, name) ? restore->empty : used, name,
+                                  value);
+    restore->gives_access = percent == 100 && restore_has_no_past(cli);
+    json_object_foreach (used, name, value)
+        restore->gives_access &= name[0] == '_';
+    return code;
+}
+
+static bool restore_was_empty(void *context, struct slice ns)
+{
+    const struct restore *restore = context;
+
+    return json_object_getn(restore->empty, (const char *)ns.data, ns.size);
+}
+
 /* --- sending rows */
 
 /* Lists a key that was left alone. The rows of a set or map follow each other and name it once. */
@@ -195,8 +254,8 @@ static int restore_drive(struct restore *restore, bool has_op)
     return code == CLI_DONE ? cli_flow_report(flow) : code;
 }
 
-/* Returns whether an existing bucket keeps its policy or its lifecycle rules. Old ones could expose
- * or delete the objects that were written since the backup, so they need --replace. */
+/* Returns whether a policy or lifecycle rules are left out. They may have been removed on purpose,
+ * and could expose or delete newer objects, so they need --replace except in a new cluster. */
 static bool restore_keeps_rules(struct restore *restore, const struct row *row)
 {
     static struct crdt_object object;
@@ -207,7 +266,7 @@ static bool restore_keeps_rules(struct restore *restore, const struct row *row)
 
     if (is_live && !restore->has_noted_rules)
         fprintf(stderr,
-                "warning: the backup has public access or lifecycle rules for existing buckets, "
+                "warning: the backup has public access or lifecycle rules for buckets, "
                 "first for \"%.*s\"; %s\n",
                 (int)row->ns.size, (const char *)row->ns.data,
                 is_replacing ? "--data-only leaves them out" : "only --replace restores them");
@@ -227,7 +286,7 @@ static bool restore_leaves_out(void *context, const struct row *row)
             (void)json_object_setn_new(restore->left_out, ns, row->ns.size, json_true());
         return true;
     }
-    if (space && file_key_is_rules(row->name))
+    if ((space || !restore->gives_access) && file_key_is_rules(row->name))
         return restore_keeps_rules(restore, row);
     return restore->listeners.is_in_place && cli_listeners_take(&restore->listeners, row);
 }
@@ -414,8 +473,8 @@ static int restore_conclude(struct restore *restore)
     json_object_foreach (restore->left_out, bucket, value)
         code = cli_fail(CLI_PARTIAL, "restore it into another cluster, and copy its objects",
                         "the bucket %s was left alone, because it has Object Lock", bucket);
-    if (!restore->ns[0] && !restore->cli->options[OPTION_DATA_ONLY])
-        more = cli_metadata_restore(restore->cli, restore->source.header, restore->metadata);
+    if (restore->is_foreign && !restore->ns[0] && !restore->cli->options[OPTION_DATA_ONLY])
+        more = cli_metadata_restore(restore->cli, restore->metadata, restore->gives_access);
     return code == CLI_DONE ? more : code;
 }
 
@@ -424,7 +483,8 @@ int cli_restore(struct cli *cli)
     struct restore restore = {.cli = cli,
                               .flow = {.is_replacing = cli->options[OPTION_REPLACE] != NULL,
                                        .on_kept = restore_name_kept_row,
-                                       .leaves_out = restore_leaves_out},
+                                       .leaves_out = restore_leaves_out,
+                                       .was_empty = restore_was_empty},
                               .seeded.sketches.max = ARCHIVE_BLOCK_MAX,
                               .listeners.cli = cli,
                               .namespaces = json_object(),
@@ -449,20 +509,23 @@ int cli_restore(struct cli *cli)
     if (code == CLI_DONE)
         code = cli_settings_index(cli, restore.existing);
     if (code == CLI_DONE)
+        code = restore_examine(&restore);
+    if (code == CLI_DONE)
         code = restore_rows(&restore, &chain);
     if (code != CLI_DONE && restore.flow.rows > 0)
         fprintf(stderr, "note: %llu rows were restored; it is safe to run the restore again\n",
                 (unsigned long long)restore.flow.rows);
     if (code == CLI_DONE)
         code = restore_conclude(&restore);
-    if (restore.flow.rows > restore.flow.unchanged)
-        cli_seeded_report(&restore.seeded, cli, restore.source.header);
+    if (restore.is_foreign && restore.flow.rows > restore.flow.unchanged)
+        cli_seeded_report(&restore.seeded);
     json_decref(restore.source.header);
     buffer_close(&restore.seeded.sketches);
     json_decref(restore.kept_keys);
     json_decref(restore.metadata);
     json_decref(restore.existing);
     json_decref(restore.left_out);
+    json_decref(restore.empty);
     backup_restore_close(&restore.flow);
     json_decref(restore.namespaces);
     chain_close(&chain);

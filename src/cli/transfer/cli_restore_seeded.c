@@ -22,22 +22,12 @@ void cli_seeded_note(struct cli_seeded *seeded, struct row row, const struct crd
         (void)backup_rows_append(&seeded->sketches, &row);
 }
 
-/* A backup of 0.1.0 has no founding id, and its cluster id depends only on the cluster key. */
-static bool seeded_is_same_cluster(const struct cli *cli, const json_t *header)
-{
-    json_auto_t *self = cli_ask_peer(cli, "", "/v1/self");
-
-    return json_equal(json_object_get(self, "founding_id"), json_object_get(header, "founding_id"));
-}
-
-void cli_seeded_report(const struct cli_seeded *seeded, const struct cli *cli, const json_t *header)
+void cli_seeded_report(const struct cli_seeded *seeded)
 {
     struct reader in = reader_over(buffer_slice(&seeded->sketches));
     bool may_be_retried = seeded->retries_until_ms > cli_cluster_ms();
     char until[24];
 
-    if ((!may_be_retried && seeded->sketches.size == 0) || seeded_is_same_cluster(cli, header))
-        return;
     if (may_be_retried) {
         date_rfc3339(seeded->retries_until_ms, until);
         fprintf(stderr,

@@ -422,7 +422,7 @@ static inline void stub_answer(int fd, const char *method, const char *path, con
     else if (strcmp(path, "/v1/self") == 0)
         stub_json(fd, "200 OK",
                   "{\"cluster_id\":\"c1\",\"version\":\"9\",\"name\":\"peer-1\","
-                  "\"store\":{\"keys\":7}}");
+                  "\"founding_id\":\"00000000000000c1\",\"store\":{\"keys\":7}}");
     else if (strcmp(path, "/version") == 0)
         stub_json(fd, "200 OK", "{\"version\":\"9\"}");
     else if (stub_moves(fd, path, body) || stub_keys(fd, method, path) ||

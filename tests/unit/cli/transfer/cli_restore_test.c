@@ -199,6 +199,7 @@ TEST(test_one_key_or_prefix)
     put_row(&rows, slice_text("gone"), CRDT_TOMBSTONE, SLICE_NONE);
     archive_of(writer_done(&rows));
     stub_restored = receive;
+    stub_override = (struct stub_override){"GET /v1/kv/large?", "200 OK", "{\"items\":[]}", NULL};
     stub_open(&stub);
     tool(&told, "restore", name, "--key", "large/a", "--addr", stub.addr, NULL);
     assert_string_equal(received_keys(), "a a ");
