@@ -115,19 +115,18 @@ http:
   # cors_origins: []
 
 resp:
-  # addresses to listen on for Redis clients, such as 127.0.0.1:7490; in a new cluster, also set
-  # `resp.namespace: redis` and `resp.conflict: strong`; the limits and timeouts in the `http`
-  # settings also apply here
+  # addresses to listen on for Redis clients, such as 127.0.0.1:7490; the limits and timeouts in the
+  # `http` settings also apply here
   # listen: []
   # keyspace notifications for Redis clients of this peer, in the syntax of notify-keyspace-events
   # (`KEA` enables all of them); CONFIG SET overrides this setting
   # notify: 
   # present the peer as a node of a Redis Cluster, for clients in cluster mode
   # cluster: false
-  # if set to `strong`, the peer makes the namespace of each Redis database strong (linearizable),
-  # unless that namespace already has keys or settings; some Redis commands need a strong namespace
-  # (none|strong)
-  # conflict: none
+  # with `strong`, the peer makes the namespace of each Redis database strong (linearizable), unless
+  # that namespace already has keys or settings; many Redis commands need that; `auto` means
+  # `strong`, except in a cluster that was created by 0.3.0 or earlier (none|strong|auto)
+  # conflict: auto
   # master names that this peer reports to Redis Sentinel clients; a client that asks for a specific
   # master may use any name
   # masters: [mymaster]

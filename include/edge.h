@@ -199,6 +199,7 @@ struct edge_config {
     edge_bucket_of *bucket;      /* NULL: no namespace is a bucket */
     edge_quota_of *quota;        /* NULL: no namespace has one */
     edge_is_joined *joined;      /* NULL: always */
+    edge_is_joined *eventual;    /* despite `awaited`, new databases stay eventual; NULL: never */
     edge_is_joined *isolated;    /* no majority of the peers is reachable; NULL: never */
     edge_member_at *member;      /* NULL: no members are known */
     edge_memory_of *memory;      /* NULL: unknown */

@@ -242,8 +242,9 @@ struct founding_record {
     struct node_id founder;
     uint8_t hash_seed[HASH_SEED_SIZE];
     uint8_t partition_bits;
-    uint8_t cell_depth; /* cells: first bits of a NodeID that name its cell; 0 is one cell */
-    uint8_t replicas;   /* N of the default namespace */
+    uint8_t cell_depth;    /* cells: first bits of a NodeID that name its cell; 0 is one cell */
+    uint8_t replicas;      /* N of the default namespace */
+    bool has_strong_redis; /* with resp.conflict=auto; false if 0.3.0 or earlier founded it */
 };
 
 /* Who a peer is and where: enough to send it a first sealed packet. */

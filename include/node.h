@@ -129,6 +129,8 @@ bool node_is_out_of_quota(const struct node *node, struct slice ns);
 uint64_t node_quota_limit(const struct node *node, struct slice ns);
 /* node_is_isolated returns whether a node that has joined cannot reach a majority of its cell. */
 bool node_is_isolated(struct node *node);
+/* Returns whether the cluster was founded by a release whose Redis databases were eventual. */
+bool node_has_eventual_redis(const struct node *node);
 /* node_script_flushes returns the node's counter of the messages on SCRIPT_FLUSH_CHANNEL. */
 const uint64_t *node_script_flushes(const struct node *node);
 /* node_notify_mask returns the keyspace notifications that this peer publishes (OP_NOTIFY). */

@@ -58,9 +58,17 @@ static void order_done(struct flow *flow, const struct result *result)
         order_refused(order, result->status == STATUS_CONFLICT);
 }
 
+bool host_order_is_off(void *context)
+{
+    const struct host *host = context;
+
+    return host_config_number(host->config, SETTING_RESP_CONFLICT) == RESP_CONFLICT_AUTO &&
+           node_has_eventual_redis(host->node);
+}
+
 void host_order_check(struct host_order *order)
 {
-    if (!node_is_ready(order->host->node))
+    if (!node_is_ready(order->host->node) || host_order_is_off(order->host))
         return;
     if (node_is_ordered(order->host->node, order->ns)) {
         order->strong.refusals = order->strong.failures = 0;
@@ -87,7 +95,7 @@ static void order_on_timer(struct ev_loop *loop, ev_timer *watcher, int events)
 bool host_order_is_due(const struct host_order *order, struct slice ns)
 {
     return order && !order->is_refused && slice_equal(ns, order->ns) &&
-           !node_is_ordered(order->host->node, ns);
+           !node_is_ordered(order->host->node, ns) && !host_order_is_off(order->host);
 }
 
 struct host_order *host_order_open(struct host *host)

@@ -8,6 +8,12 @@
 struct host;
 struct host_order;
 
+/* The values of resp.conflict. */
+enum { RESP_CONFLICT_NONE, RESP_CONFLICT_STRONG, RESP_CONFLICT_AUTO };
+
+/* Returns whether resp.conflict is `auto` in a cluster of an earlier release. Takes the struct
+ * host. */
+bool host_order_is_off(void *context);
 /* host_order_open begins to see to resp.namespace; NULL: nobody wants it, or no memory.
  * host_order_close ends it; NULL is allowed, here and below. */
 struct host_order *host_order_open(struct host *host);

@@ -129,7 +129,9 @@ static struct space_settings host_defaults(const struct host *host)
         defaults.sloppy = SLOPPY_YES;
     }
     /* Redis databases are `together`, unless a lower cell_max shows that cells are wanted. */
-    if (host_number(host, SETTING_RESP_CONFLICT) != 0 &&
+    if ((host_number(host, SETTING_RESP_CONFLICT) == RESP_CONFLICT_STRONG ||
+         (host_number(host, SETTING_RESP_CONFLICT) == RESP_CONFLICT_AUTO &&
+          host->config->values[SETTING_RESP_LISTEN].count > 0)) &&
         host_number(host, SETTING_MESH_CELL_MAX) == CELL_MAX)
         defaults.placement = PLACEMENT_PREFERRED;
     return defaults;
@@ -352,6 +354,7 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .quota = host_quota_of,
         .isolated = host_is_isolated,
         .awaited = host_number(host, SETTING_RESP_CONFLICT) != 0 ? host_is_awaited : NULL,
+        .eventual = host_order_is_off,
         .member = host_member_at,
         .memory = host_memory,
         .header_timeout_us = INSTANT_MS(host_number(host, SETTING_HTTP_HEADER_TIMEOUT)),

@@ -71,6 +71,7 @@ class Cluster:
             self.ports.append(free_port())
             more = [f"mesh.seeds=127.0.0.1:{self.peers[0].mesh}"] if i else [
                 f"resp.listen=127.0.0.1:{self.redis}", "resp.namespace=edited",
+                "resp.conflict=none",
                 f"consul.listen=127.0.0.1:{self.consul}", "consul.namespace=edited-by-consul"]
             self.peers.append(stack.enter_context(ready_daemon(
                 folder, f"peer-{i}", f"s3.listen=127.0.0.1:{self.ports[i]}", "files.grace=1s",

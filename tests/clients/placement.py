@@ -112,12 +112,12 @@ def test_default(peer):
 
 def main():
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
-        peer, other = Peer(stack, Path(folder, "a")), Peer(stack, Path(folder, "b"))
+        peer, other = (Peer(stack, Path(folder, name), "resp.conflict=none") for name in "ab")
         test_move(peer)
         test_restore(peer, other)
         test_apply(peer)
         test_files(peer)
-        test_default(Peer(stack, Path(folder, "c"), "resp.conflict=strong"))
+        test_default(Peer(stack, Path(folder, "c")))
     print("5 passed")
 
 

@@ -44,7 +44,8 @@ class Cluster:
         self.token.write_text(ADMIN)
         for i in range(3):
             more = [f"mesh.seeds=127.0.0.1:{self.peers[0].mesh}"] if i else [
-                f"resp.listen=127.0.0.1:{self.resp}", "resp.namespace=redis"]
+                f"resp.listen=127.0.0.1:{self.resp}", "resp.namespace=redis",
+                "resp.conflict=none"]
             self.peers.append(stack.enter_context(daemon(
                 folder, f"peer-{i}", "cluster.partitions=1024", "files.grace=1s",
                 f"http.admin_token_file={self.token}", *more)))

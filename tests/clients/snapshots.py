@@ -49,6 +49,7 @@ class Peer:
         self.folder, self.name, self.stack = folder, name, contextlib.ExitStack()
         self.http, self.mesh, self.resp = free_port(), free_port(), free_port()
         self.settings = (f"resp.listen=127.0.0.1:{self.resp}", "resp.namespace=bank",
+                         "resp.conflict=none",
                          "cluster.partitions=1024", *settings)
 
     def start(self):

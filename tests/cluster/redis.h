@@ -14,11 +14,13 @@
 
 #define REDIS_END "$3\r\nend\r\n" /* what ECHO says behind each reply */
 
-/* Starts a peer that Redis clients can reach; returns the port. */
+/* Starts a peer that Redis clients can reach, by default with eventual databases; returns the port.
+ */
 static inline uint16_t redis_start(struct peer *peer, const char *engine)
 {
     char listen[48];
-    const char *const extras[] = {"--set", listen, "--set", engine, NULL};
+    const char *const extras[] = {"--set", listen, "--set", "resp.conflict=none",
+                                  "--set", engine, NULL};
     uint16_t port = proc_port();
 
     snprintf(listen, sizeof listen, "resp.listen=127.0.0.1:%u", port);

@@ -1,4 +1,4 @@
-/* resp_new_test.c: Redis clients of a new cluster with resp.conflict=strong. They send from the
+/* resp_new_test.c: Redis clients of a new cluster, whose databases are strong. They send from the
  * first moment on, through peers that all start at once, and whatever is done is done in one order;
  * data that was there before stays as it is. */
 #include "redis.h"
@@ -25,7 +25,7 @@ FIXTURE(setup)
 {
     cluster_open(0);
     for (unsigned i = 0; i < PEERS; i++)
-        start(cluster_add(), i, "strong");
+        start(cluster_add(), i, "auto");
     return 0;
 }
 

@@ -465,6 +465,8 @@ enum status wire_founding_encode(const struct founding_record *founding, struct 
     write_u8(out, founding->partition_bits);
     write_u8(out, founding->cell_depth);
     write_u8(out, founding->replicas);
+    if (founding->has_strong_redis)
+        write_u8(out, 1);
     return wire_record_end(out, &before);
 }
 
@@ -479,5 +481,8 @@ enum status wire_founding_decode(struct slice record, struct founding_record *fo
     founding->partition_bits = read_u8(&in);
     founding->cell_depth = read_u8(&in);
     founding->replicas = read_u8(&in);
+    founding->has_strong_redis = reader_left(&in) > 0;
+    if (founding->has_strong_redis && read_u8(&in) != 1)
+        return STATUS_BAD;
     return reader_is_done(&in) && wire_founding_is_valid(founding) ? STATUS_OK : STATUS_BAD;
 }

@@ -29,6 +29,11 @@ uint32_t node_distance(const struct node *node, uint64_t id8)
     return view && view->rtt_us > 0 ? view->rtt_us : UINT32_MAX;
 }
 
+bool node_has_eventual_redis(const struct node *node)
+{
+    return node->is_founded && !node->founding.has_strong_redis;
+}
+
 bool node_http_at(const struct node *node, uint32_t index, struct address *http)
 {
     const struct swim_view *view =

@@ -60,7 +60,8 @@ static void join_found(struct node *node)
         .set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG, .placement = PLACEMENT_TOGETHER};
     struct founding_record record = {.stamp = node_stamp(node),
                                      .partition_bits = node->config.partition_bits,
-                                     .replicas = node->config.replicas};
+                                     .replicas = node->config.replicas,
+                                     .has_strong_redis = true};
 
     ensure(!node->is_founded && !node->state.join->is_uncounted);
     record.founder = *node_self(node);

@@ -118,10 +118,8 @@ struct resp_peer {
     _Atomic unsigned own_notify; /* holds them unless they are shared */
     struct resp_stats stats;
     struct list moves;       /* the runs of blocked moves that have been woken (resp_wait.c) */
-    instant paused_until;    /* CLIENT PAUSE */
     struct address fallback; /* another peer that CLUSTER has last listed; family 0: none */
     bool was_isolated;       /* a command has failed while resp_is_isolated was true */
-    bool pauses_reads;       /* with ALL */
     /* resp_command_find, for the handlers that the command table itself refers to */
     const struct resp_command *(*find_command)(struct slice name);
     const struct resp_command *(*command_at)(size_t index); /* the same for resp_command_at */
@@ -194,11 +192,9 @@ struct resp {
     enum { REPLY_ON, REPLY_OFF, REPLY_SKIP } reply; /* CLIENT REPLY */
     bool is_monitor;                                /* it receives the commands of all clients */
     bool is_readonly, is_no_evict, is_no_touch, can_redirect; /* only shown by CLIENT LIST */
-    bool is_paused;                  /* its next command waits for the end of CLIENT PAUSE */
     bool is_held;                    /* its next command waits for a move, or for the clock */
     instant clock_ask_at;            /* when resp_ask_clock may send its next op */
     instant hold_until;              /* its reads may be held until then, after a write */
-    bool has_queued_write;           /* since MULTI */
     uint32_t queued_deletes;         /* keys that the queued DEL and UNLINK commands name */
     bool has_queued_growth;          /* the same for resp_may_grow */
     uint64_t watch_expiry_ms;        /* the earliest expiry of a watched key; UINT64_MAX: none */
@@ -407,13 +403,12 @@ static inline bool resp_is_connected(const struct resp *resp)
 {
     return !resp->is_ended && resp->base.phase != PHASE_CLOSED;
 }
-/* resp_is_blocked returns whether a client waits in a command such as BLPOP, or is paused. */
+/* resp_is_blocked returns whether a client waits in a command such as BLPOP. */
 static inline bool resp_is_blocked(const struct resp *resp)
 {
     const struct edge_ring *ring = &resp->base.ring;
 
-    return resp->is_paused ||
-           (edge_ring_count(ring) > 0 && resp_slot_at(ring, ring->head)->is_patient);
+    return edge_ring_count(ring) > 0 && resp_slot_at(ring, ring->head)->is_patient;
 }
 /* resp_is_cluster returns whether the peer presents itself as a node of a Redis Cluster. */
 static inline bool resp_is_cluster(const struct edge *edge)
@@ -642,9 +637,6 @@ void resp_forget_all(struct resp *resp);
 /* --- resp_script.c */
 /* resp_script_has_flag returns whether a script begins with a `#!` line that has this flag. */
 bool resp_script_has_flag(struct slice text, const char *flag);
-/* Returns whether a valid command may write: a script does unless it has the flag no-writes. The
- * result is `if_unknown` for a script or function that this peer has yet to fetch. */
-bool resp_may_write(const struct resp_call *call, bool if_unknown);
 /* Fetches or stores the script or function that a command names by `word`, like
  * resp_shared_prepare. */
 bool resp_script_prepare(struct resp_call *call, const struct resp_command *command, uint32_t index,

@@ -1,4 +1,4 @@
-/* resp_clients.c: the CLIENT command. LIST, KILL, PAUSE and UNBLOCK cover all Redis clients of this
+/* resp_clients.c: the CLIENT command. LIST, KILL and UNBLOCK cover all Redis clients of this
  * peer. A client without the admin scope sees only itself, and is refused anything that concerns
  * others.
  */
@@ -8,9 +8,8 @@
 #include <stdlib.h>
 #include "resp_run.h"
 
-#define UNBLOCK_WAIT_US INSTANT_S(1)    /* for a blocked client that is checking its keys */
-#define FILTER_WORDS_MAX 4096u          /* each is compared with every client */
-#define PAUSE_MS_MAX (INT64_MAX / 2000) /* its end must fit into an instant */
+#define UNBLOCK_WAIT_US INSTANT_S(1) /* for a blocked client that is checking its keys */
+#define FILTER_WORDS_MAX 4096u       /* each is compared with every client */
 
 /* The filters of LIST or KILL. A client is meant if it passes all of them. */
 struct clients_wish {
@@ -423,41 +422,12 @@ static enum resp_verdict resp_clients_unblock(struct resp_call *call)
     return resp_reply_number(call, run ? 1 : 0);
 }
 
-/* PAUSE milliseconds [WRITE | ALL]. A pause in progress is only ever extended. */
+/* A client that pauses the server relies on the data not changing, for example to copy it. */
 static enum resp_verdict clients_pause(struct resp_call *call)
 {
-    struct resp_peer *peer = resp_peer(call->conn->edge);
-    bool is_all = call->count == 3 || resp_is_word(call->args[3], "all");
-    instant now = call->conn->now;
-    int64_t ms;
-
-    if (!is_all && !resp_is_word(call->args[3], "write"))
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "CLIENT PAUSE mode must be WRITE or ALL");
-    if (!resp_integer(call->args[2], &ms) || ms > PAUSE_MS_MAX)
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "timeout is not an integer or out of range");
-    if (ms < 0)
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "timeout is negative");
-    if (!resp_may_for_all(call, SCOPE_ADMIN))
-        return RESP_FAULT;
-    edge_audit_begin(call->conn, "client.pause", call->resp->token, SLICE_NONE);
-    peer->pauses_reads = is_all || (peer->pauses_reads && now < peer->paused_until);
-    if (peer->paused_until < now + INSTANT_MS((uint64_t)ms))
-        peer->paused_until = now + INSTANT_MS((uint64_t)ms);
-    return resp_ok(call);
-}
-
-static enum resp_verdict clients_unpause(struct resp_call *call)
-{
-    const struct edge_config *config = &call->conn->edge->config;
-    struct resp_peer *peer = resp_peer(call->conn->edge);
-
-    if (call->conn->now < peer->paused_until && !resp_may_for_all(call, SCOPE_ADMIN))
-        return RESP_FAULT;
-    peer->paused_until = 0;
-    list_each (struct resp, resp, &peer->redis, in_redis)
-        if (resp->is_paused && config->closed)
-            config->closed(config->context, &resp->base);
-    return resp_ok(call);
+    return resp_fault(call, PROBLEM_BAD_REQUEST,
+                      "CLIENT PAUSE is not supported, because other peers and protocols would keep "
+                      "writing. For a consistent copy, run `gossamer backup`");
 }
 
 /* --- CLIENT, about the connection itself */
@@ -633,7 +603,7 @@ static const struct resp_word client_words[] = {{"caching", 3, 3, client_caching
                                                 {"tracking", 3, UINT32_MAX, resp_ok},
                                                 {"trackinginfo", 2, 2, client_tracking_info},
                                                 {"unblock", 3, 4, resp_clients_unblock},
-                                                {"unpause", 2, 2, clients_unpause},
+                                                {"unpause", 2, 2, resp_ok},
                                                 {0}};
 
 /* KILL and UNBLOCK free the memory of another client's op. The driver may have taken that op and

@@ -29,36 +29,6 @@ static bool resp_may_begin(const struct edge_conn *conn, const struct resp_comma
             resp_slot_at(ring, ring->head)->resp.command->render == resp_published);
 }
 
-/* Returns whether a command must wait for the end of CLIENT PAUSE. */
-static bool resp_is_paused(const struct resp_call *call)
-{
-    const struct resp *resp = call->resp;
-    const struct resp_peer *peer = resp_peer(resp->base.edge);
-    const struct resp_command *command = call->command;
-
-    if (resp->base.now >= peer->paused_until || !command || resp_is_stranger(&resp->base) ||
-        !redis_arity_fits(command->arity, call->count))
-        return false;
-    if (peer->pauses_reads)
-        return command->render != resp_auth &&
-               !(command->render == resp_client && resp_is_word(call->args[1], "unpause"));
-    if (resp->multi != MULTI_NONE)
-        return command->render == resp_exec && resp->has_queued_write;
-    return resp_may_write(call, false) || command->build == resp_pfcount;
-}
-
-/* Returns whether a script that has just been fetched must wait, now that its flags are known. */
-static bool resp_script_is_paused(struct edge_conn *conn)
-{
-    struct resp_call call = resp_call_of(conn, conn->ring.head);
-
-    if (conn->now >= resp_peer(conn->edge)->paused_until || call.command->build != resp_eval ||
-        call.slot->resp.step > 0)
-        return false;
-    resp_args(&call);
-    return resp_is_paused(&call);
-}
-
 /* Returns whether the command that has been parsed must wait while the peer learns the time. */
 static bool resp_awaits_clock(const struct resp *resp)
 {
@@ -163,14 +133,8 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
         edge_conn_close(conn); /* the element would be lost */
     if (conn->phase == PHASE_CLOSED || !resp_may_begin(conn, resp->last))
         return STEP_WAIT;
-    call = (struct resp_call){.conn = conn,
-                              .resp = resp,
-                              .command = resp->last,
-                              .args = resp_peer(edge)->args,
-                              .count = resp->parser.count};
-    resp->is_paused = resp_is_paused(&call);
     resp->is_held = resp_wait_holds(resp, resp_peer(edge)->args, resp->parser.count);
-    if (resp->is_paused || resp->is_held)
+    if (resp->is_held)
         return STEP_WAIT;
     if (resp_awaits_clock(resp))
         return resp_ask_clock(resp);
@@ -237,8 +201,6 @@ static bool resp_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
         if (conn->output.size - conn->sent > EDGE_OUTPUT_HIGH ||
             (conn->ring.open >= conn->edge->config.pipeline_max && !resp->atomic.lock))
             return false;
-        if (resp->due && (resp->is_paused = resp_script_is_paused(conn)))
-            return false;
         if (resp->due)
             step = resp_step_due(conn);
         else if (resp->parts)
@@ -298,8 +260,6 @@ static instant resp_deadline(const struct edge_conn *conn)
     uint64_t paced = (conn->input.size - conn->start) * (1000000 / EDGE_BODY_RATE_MIN);
     uint64_t least = conn->edge->config.header_timeout_us;
 
-    if (resp_of(conn)->is_paused)
-        return resp_peer(conn->edge)->paused_until;
     if (edge_ring_count(&conn->ring) > 0)
         return INSTANT_NEVER; /* the input waits for an earlier command, and may be complete */
     if (resp_of(conn)->is_held)
@@ -309,7 +269,7 @@ static instant resp_deadline(const struct edge_conn *conn)
 
 static void resp_expire(struct edge_conn *conn)
 {
-    if (resp_of(conn)->is_paused || resp_of(conn)->is_held)
+    if (resp_of(conn)->is_held)
         return; /* the driver calls resp_next now */
     if (edge_conn_unread(conn).size)
         (void)resp_reject(conn, "timed out while reading the command");

@@ -142,28 +142,6 @@ bool resp_script_has_flag(struct slice text, const char *flag)
     return end && memmem(text.data, (size_t)(end - text.data), flag, strlen(flag));
 }
 
-bool resp_may_write(const struct resp_call *call, bool if_unknown)
-{
-    const struct resp_command *command = call->command;
-    const struct shared_script *script;
-    struct resp_function function;
-
-    if (command->scope != SCOPE_WRITE || command->build != resp_eval)
-        return command->scope == SCOPE_WRITE && command->render != resp_replicas;
-    if (resp_is_fcall(command)) {
-        struct blob *row =
-            call->resp->functions ? call->resp->functions : resp_shared_functions(call);
-
-        return resp_function_find(blob_slice(row), call->args[1], &function)
-                   ? !(function.flags & SCRIPT_NO_WRITES)
-                   : if_unknown;
-    }
-    if (command->name[4] != 's')
-        return !resp_script_has_flag(call->args[1], "no-writes");
-    script = resp_shared_find(call->conn->edge, call->args[1]);
-    return script ? !resp_script_has_flag(blob_slice(script->text), "no-writes") : if_unknown;
-}
-
 /* Returns whether a command of a script depends on the selected database. */
 static bool script_uses_database(const struct resp_command *command)
 {

@@ -38,9 +38,11 @@ static struct slice select_name(const struct resp_call *call, char text[NS_SIZE_
 static bool select_is_new(const struct resp_call *call, struct slice name, int64_t *number)
 {
     const struct edge *edge = call->conn->edge;
+    bool are_strong = edge->config.awaited &&
+                      !(edge->config.eventual && edge->config.eventual(edge->config.context));
 
-    return (edge->config.awaited || call->resp->app.size > 0) &&
-           resp_integer(call->args[1], number) && *number != 0 && !edge_is_strong(edge, name);
+    return (are_strong || call->resp->app.size > 0) && resp_integer(call->args[1], number) &&
+           *number != 0 && !edge_is_strong(edge, name);
 }
 
 RESP_BUILD(resp_select_build)

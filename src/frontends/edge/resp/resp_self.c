@@ -221,6 +221,10 @@ RESP_BUILD(resp_replicas_build)
 {
     if (!replicas_check(call))
         return RESP_FAULT;
+    if (call->command->arity == 4 && call->conn->edge->config.is_in_memory)
+        return resp_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "WAITAOF cannot be used with storage.engine=memory, which writes nothing to disk");
     call->op->kind = OP_SPACE_GET;
     if (call->slot->resp.step > 0) /* nothing is set for its own */
         call->op->ns = slice_text("_default");

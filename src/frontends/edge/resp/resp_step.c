@@ -439,10 +439,6 @@ static void resp_wait_for_exec(struct resp_call *call)
 
     call->resp->queued++;
     call->resp->queued_deletes += resp_deleted_keys(call);
-    /* A function may be replaced before EXEC. */
-    call->resp->has_queued_write |= resp_is_fcall(call->command)
-                                        ? call->command->scope == SCOPE_WRITE
-                                        : resp_may_write(call, true);
     edge_reply_begin(call->conn, call->number, &answer, REPLY_ROOM);
     EDGE_PUT(&answer.out, "+QUEUED\r\n");
     resp_reply_end(call, &answer);
@@ -464,15 +460,14 @@ void resp_note_command(struct resp_call *call)
     }
     if (resp->multi == MULTI_NONE) {
         resp->queued = resp->queued_deletes = 0;
-        resp->has_queued_write = resp->has_queued_growth = false;
+        resp->has_queued_growth = false;
     }
     call->slot->is_silent = resp->reply == REPLY_SKIP;
     if (call->slot->is_silent)
         resp->reply = REPLY_ON;
     /* The commands behind it would share its fate in a batch, and MONITOR would miss them. */
     if (resp->unbatched == 0 &&
-        (call->slot->is_silent || resp_peer(call->conn->edge)->monitors > 0 ||
-         call->conn->now < resp_peer(call->conn->edge)->paused_until))
+        (call->slot->is_silent || resp_peer(call->conn->edge)->monitors > 0))
         resp->unbatched = 1;
 }
 

@@ -162,7 +162,7 @@ TEST(test_a_token_with_an_expiry_needs_a_confirmed_clock)
     edge_set_wall_status(client.edge, STATUS_UNREACHABLE, 0);
     assert_false(redis_ask(&client, "GET k"));
     assert_non_null(strstr(client_take(&client), "clock"));
-    assert_false(redis_ask(&client, "CLIENT PAUSE 1000"));
+    assert_false(redis_ask(&client, "SLOWLOG RESET"));
     assert_non_null(strstr(client_take(&client), "clock"));
     assert_false(redis_ask(&client, "CLIENT KILL ID 99"));
     assert_non_null(strstr(client_take(&client), "clock"));

@@ -175,7 +175,7 @@ TEST(test_others_are_for_who_may_administer)
     assert_has(client_take(&client), "-NOPERM ");
     assert_false(redis_ask(&client, "MONITOR"));
     assert_has(client_take(&client), "-NOPERM ");
-    assert_false(redis_ask(&client, "CLIENT PAUSE 1000"));
+    assert_false(redis_ask(&client, "SLOWLOG RESET"));
     assert_has(client_take(&client), "-NOPERM ");
     assert_false(redis_ask(&client, "CLIENT TRACKING ON REDIRECT 2"));
     assert_has(client_take(&client), "-NOPERM ");
@@ -262,48 +262,7 @@ TEST(test_REPLY_discards_exactly_the_chosen_replies)
     owner_close(owner);
 }
 
-TEST(test_PAUSE_holds_writes_until_it_ends)
-{
-    struct owner *owner = owner_open();
-    struct client *client = &owner->client;
-
-    owner_says(owner, "CLIENT PAUSE 50000 WRITE", "+OK\r\n");
-    assert_string_equal(owner_ask_all(owner, "STRLEN a;INCR a"), ":0\r\n");
-    assert_int_equal(edge_conn_deadline(client->conn), INSTANT_S(50));
-    edge_conn_expire(client->conn, INSTANT_S(50));
-    assert_true(edge_conn_next(client->conn, &client->op, &client->slot));
-    assert_false(owner_answer(owner));
-    redis_hears(client, ":1\r\n");
-    owner_close(owner);
-}
-
-TEST(test_a_write_pause_goes_by_the_flags_of_a_script)
-{
-    for (unsigned writes = 0; writes < 2; writes++) {
-        struct owner *owner = owner_open_together();
-        char words[64];
-
-        owner_says(owner, "CLIENT PAUSE 50000 WRITE", "+OK\r\n");
-        (void)snprintf(words, sizeof words, "EVALSHA %.40s 0",
-                       owner_ask(owner, writes ? "SCRIPT LOAD return~2"
-                                               : "SCRIPT LOAD #!lua~flags=no-writes\nreturn~2") +
-                           5);
-        assert_string_equal(owner_ask_all(owner, words), writes ? "" : ":2\r\n");
-        owner_close(owner);
-    }
-}
-
-TEST(test_a_full_pause_holds_CLIENT_except_UNPAUSE)
-{
-    struct owner *owner = owner_open();
-
-    assert_string_equal(
-        owner_ask_all(owner, "CLIENT PAUSE 9;CLIENT UNPAUSE;CLIENT PAUSE 9;CLIENT ID"),
-        "+OK\r\n+OK\r\n+OK\r\n");
-    owner_close(owner);
-}
-
-TEST(test_a_long_pause_and_wrong_arguments)
+TEST(test_PAUSE_and_wrong_arguments_are_refused)
 {
     struct owner *owner = owner_open();
 
@@ -311,7 +270,7 @@ TEST(test_a_long_pause_and_wrong_arguments)
                "only when the client is in tracking mode");
     assert_has(owner_ask(owner, "CLIENT LIST FLAGS NZ"), "-ERR Unknown flags found");
     owner_says(owner, "CLIENT NO-EVICT maybe", "-ERR syntax error\r\n");
-    owner_says(owner, "CLIENT PAUSE 10000000000000 WRITE", "+OK\r\n");
+    assert_has(owner_ask(owner, "CLIENT PAUSE 1000 WRITE"), "-ERR CLIENT PAUSE is not supported");
     owner_says(owner, "CLIENT UNPAUSE", "+OK\r\n");
     owner_close(owner);
 }

@@ -208,25 +208,3 @@ TEST(test_script_show)
     assert_has(owner_ask(owner, "SCRIPT SHOW nothing"), "-NOSCRIPT");
     owner_close(owner);
 }
-
-/* The flags are known only when the libraries have been fetched. */
-TEST(test_a_write_pause_holds_only_functions_that_may_write)
-{
-    for (int is_together = 0; is_together < 2; is_together++) {
-        struct owner *owner = is_together ? owner_open_together() : owner_open();
-        struct client *client = &owner->client;
-
-        (void)owner_ask(owner, "FUNCTION LOAD " COUNTER);
-        (void)owner_ask(owner, "FUNCTION LOAD " READER);
-        owner_says(owner, "CLIENT PAUSE 500 WRITE", "+OK\r\n");
-        owner_says(owner, "FCALL peek 1 n exists", ":0\r\n");
-        resp_shared_close(client->edge);
-        assert_string_equal(owner_ask_all(owner, "FCALL add 1 n 1"), "");
-        assert_int_equal(edge_conn_deadline(client->conn), INSTANT_MS(500));
-        edge_conn_expire(client->conn, owner->now = INSTANT_MS(500));
-        for (bool is_open = redis_next(client); is_open;)
-            is_open = owner_answer(owner);
-        redis_hears(client, ":1\r\n");
-        owner_close(owner);
-    }
-}

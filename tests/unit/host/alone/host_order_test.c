@@ -43,7 +43,8 @@ FIXTURE(order_open)
     world_open(state);
     world_is_ordered = world_is_new = false;
     rival = 0;
-    assert_null(host_order_open(&world)); /* nobody has set it */
+    host_config_set(world_config, SETTING_RESP_CONFLICT, "none", "test");
+    assert_null(host_order_open(&world));
     host_config_set(world_config, SETTING_RESP_CONFLICT, "strong", "test");
     host_config_set(world_config, SETTING_RESP_NAMESPACE, "redis", "test");
     world_node.answer = answer;
@@ -57,6 +58,14 @@ FIXTURE(order_close)
     host_order_close(world.order);
     world_is_ordered = world_is_new = false;
     return world_close(state);
+}
+
+TEST_WITH(test_a_cluster_of_an_earlier_release_keeps_eventual_databases, order_open, order_close)
+{
+    host_config_set(world_config, SETTING_RESP_CONFLICT, "auto", "test");
+    turns(STATUS_OK, 3);
+    assert_int_equal(asked, 0);
+    assert_false(is_due("redis"));
 }
 
 TEST_WITH(test_it_is_made_as_soon_as_the_peer_serves, order_open, order_close)

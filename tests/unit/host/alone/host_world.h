@@ -147,6 +147,12 @@ uint64_t node_quota_limit(const struct node *node, struct slice ns)
     return 0;
 }
 
+bool node_has_eventual_redis(const struct node *node)
+{
+    (void)node;
+    return true;
+}
+
 bool node_is_isolated(struct node *node)
 {
     (void)node;
