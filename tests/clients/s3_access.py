@@ -238,7 +238,7 @@ def test_only_a_privileged_key_erases_the_operators_history(c):
 
     for bucket, history in (("month", "30d"), ("always", "forever")):
         at = {"Bucket": bucket, "Key": "k"}
-        c.tool("namespaces", "set", bucket, "conflict=strong", f"history={history}")
+        c.tool("namespaces", "set", bucket, "bucket=true", f"history={history}")
         c.s3.put_object(**at, Body=b"first")
         refused("AccessDenied", versioning, client=c.s3, bucket=bucket, status="Suspended")
         versioning(c.s3, bucket, "Enabled")
@@ -266,6 +266,78 @@ def test_a_history_is_the_operators_once_the_operator_has_set_it(c):
             refused("AccessDenied", c.s3.delete_object, **at)
         else:
             c.s3.delete_object(**at)
+
+
+def buckets(c):
+    return {bucket["Name"] for bucket in c.s3.list_buckets()["Buckets"]}
+
+
+def assert_is_hidden(c, name):
+    at, etag = {"Bucket": name, "Key": "k"}, c.api(f"/v1/kv/{name}/k")[1]["ETag"]
+    c.s3.create_bucket(Bucket="copies")
+    for s3 in c.s3, c.client(f"for-{name}", bucket=name, privileged=True):
+        for call in s3.get_object, s3.put_object, s3.delete_object, s3.create_multipart_upload:
+            refused("NoSuchBucket", call, **at)
+        refused("NoSuchBucket", s3.list_objects_v2, Bucket=name)
+    refused("NoSuchBucket", c.s3.delete_bucket, Bucket=name)
+    refused("NoSuchBucket", c.s3.copy_object, Bucket="copies", Key="k", CopySource=at)
+    refused("InvalidBucketName" if "_" in name else "BucketAlreadyExists", c.s3.create_bucket,
+            Bucket=name)
+    assert name not in buckets(c) and c.api(f"/v1/kv/{name}/k")[1]["ETag"] == etag
+
+
+def test_a_key_reaches_only_buckets(c):
+    c.tool("namespaces", "set", "ledger", "conflict=strong")
+    assert_is_hidden(c, "ledger")
+    for name in "ledger", "db3", "consul-kv", "shop_db0":
+        assert c.api(f"/v1/files/{name}/k", "PUT", b"secret", peer=0)[0] == 201
+        assert_is_hidden(c, name)
+    for name in "redis", "etcd", "db4", "default", "edited", "edited-by-consul":
+        refused("BucketAlreadyExists", c.s3.create_bucket, Bucket=name)
+    c.tool("s3", "public", "add", "ledger", code=3)
+
+
+def test_the_operator_decides_what_is_a_bucket(c):
+    assert c.api("/v1/namespaces/chosen", "PUT", b'{"bucket":true,"conflict":"lww"}')[0] == 400
+    c.tool("namespaces", "set", "chosen", "bucket=true")
+    assert c.api("/v1/namespaces/chosen", "PUT", b'{"ttl":"1h"}', peer=0)[0] == 200
+    c.s3.put_object(Bucket="chosen", Key="k", Body=b"v")
+    c.tool("s3", "public", "add", "chosen")
+    c.tool("namespaces", "set", "chosen", "bucket=false")
+    assert_is_hidden(c, "chosen")
+    assert fetch(f"http://127.0.0.1:{c.ports[0]}/chosen/k")[0] == 404
+
+    c.s3.create_bucket(Bucket="reused")
+    c.s3.delete_bucket(Bucket="reused")
+    c.tool("namespaces", "set", "reused", "conflict=strong")
+    assert_is_hidden(c, "reused")
+
+
+def test_the_keys_of_a_namespace_without_a_mark_decide(c):
+    """`bucket=auto` is the state of the namespaces of 0.3.0."""
+    apis = {"old-files": ["files"], "old-mixed": ["kv", "files"], "old-empty": [], "db5": ["files"],
+            "old-keys": ["kv"], "db6": ["kv", "files"], "db7": []}
+    for name, used in apis.items():
+        c.tool("namespaces", "set", name, "conflict=strong", "bucket=auto")
+        for api in used:
+            assert c.api(f"/v1/{api}/{name}/{api[0]}", "PUT", b"v", peer=0)[0] == 201
+    assert buckets(c) & set(apis) == {"old-files", "old-mixed", "old-empty", "db5"}
+    c.s3.put_object(Bucket="old-empty", Key="k")
+    assert c.api("/v1/kv/old-keys/k", "DELETE", peer=0)[0] < 300
+    for name in "old-keys", "db6", "db7":
+        assert_is_hidden(c, name)
+
+
+def test_a_restore_keeps_the_mark(c):
+    for name, mark, api in ("saved-yes", "true", "kv"), ("saved-no", "false", "files"):
+        c.tool("namespaces", "set", name, "conflict=strong", f"bucket={mark}")
+        assert c.api(f"/v1/{api}/{name}/k", "PUT", b"v", peer=0)[0] == 201
+        c.tool("backup", c.folder / name, "--ns", name)
+        c.tool("kv", "del", f"{name}/k")
+        assert c.api(f"/v1/namespaces/{name}", "DELETE", peer=0)[0] == 204
+        c.tool("restore", c.folder / name, "--replace", "--yes")
+    assert c.s3.get_object(Bucket="saved-yes", Key="k")["Body"].read() == b"v"
+    assert_is_hidden(c, "saved-no")
 
 
 def test_health_checks_need_no_signature(c):
