@@ -126,6 +126,7 @@ enum edge_verdict edge_service_list(struct edge_call *call)
         return VERDICT_FAULT;
     edge_kv_kind(call, OP_SERVICE);
     call->slot->serves_apps = true;
+    call->slot->has_values = edge_auth_is_admin(call); /* it may see the secrets of checks */
     if (!edge_query_duration(call, "wait", waits, &call->op->wait_ms))
         return VERDICT_FAULT;
     if (edge_query_get(call, "since", &since) && !edge_number_parse(since, &known))
@@ -384,28 +385,55 @@ instance_put_load(const struct edge *edge, const struct catalog_instance *instan
     return traffic;
 }
 
-static json_t *check_json(const struct catalog *catalog, const struct catalog_instance *instance,
+/* Hides the parts of a check's URL that can hold a credential: the user information and the query.
+ */
+static json_t *check_target_json(struct slice target)
+{
+    struct slice query = target, address = text_split(&query, '?');
+    struct writer out = writer_local(SERVICE_TARGET_MAX + 2 * sizeof EDGE_PROXY_HIDDEN);
+    size_t host = 0, scheme = slice_has_prefix(target, slice_text("https://"))  ? 8
+                              : slice_has_prefix(target, slice_text("http://")) ? 7
+                                                                                : 0;
+
+    /* A password may contain an unescaped / or ?, so the last @ counts. */
+    for (size_t i = scheme; i < target.size && target.data[0] != '/'; i++)
+        host = target.data[i] == '@' ? i : host;
+    if (host > 0) {
+        write_bytes(&out, target.data, scheme);
+        write_slice(&out, slice_text(EDGE_PROXY_HIDDEN));
+    }
+    if (host < address.size)
+        write_bytes(&out, address.data + host, address.size - host);
+    if (host < address.size && query.data)
+        write_slice(&out, slice_text("?" EDGE_PROXY_HIDDEN));
+    return edge_json_text(writer_done(&out));
+}
+
+static json_t *check_json(const struct edge_answer *answer, const struct catalog_instance *instance,
                           const struct service_check *check)
 {
+    const struct catalog *catalog = answer->edge->config.catalog;
     struct slice output;
     enum health health = catalog_check_health(catalog, instance, check, &output);
 
-    return EDGE_JSON(
-        {"id", edge_json_text(check->id)},
-        {"name", check->name.size > 0 ? edge_json_text(check->name) : NULL},
-        {"kind", json_string(check_kinds[check->kind])}, {"target", edge_json_text(check->target)},
-        {"interval_ms", json_integer(check->interval_ms)},
-        {"health", json_string(health_text(health))}, {"output", edge_json_text(output)});
+    return EDGE_JSON({"id", edge_json_text(check->id)},
+                     {"name", check->name.size > 0 ? edge_json_text(check->name) : NULL},
+                     {"kind", json_string(check_kinds[check->kind])},
+                     {"target", answer->slot->has_values ? edge_json_text(check->target)
+                                                         : check_target_json(check->target)},
+                     {"interval_ms", json_integer(check->interval_ms)},
+                     {"health", json_string(health_text(health))},
+                     {"output", edge_json_text(output)});
 }
 
-static void checks_append(const struct catalog *catalog, const struct catalog_instance *instance,
+static void checks_append(const struct edge_answer *answer, const struct catalog_instance *instance,
                           json_t *checks)
 {
     struct reader in = reader_over(instance ? instance->service.checks : SLICE_NONE);
     struct service_check check;
 
     while (service_check_next(&in, &check))
-        edge_json_add(checks, check_json(catalog, instance, &check));
+        edge_json_add(checks, check_json(answer, instance, &check));
 }
 
 /* Where clients reach it: as it registered, or the machine of its peer. */
@@ -415,15 +443,17 @@ static json_t *address_json(const struct service *service, const struct catalog_
                                      : edge_json_host(home ? &home->address : NULL);
 }
 
-static json_t *instance_json(const struct edge *edge, const struct catalog_instance *instance)
+static json_t *instance_json(const struct edge_answer *answer,
+                             const struct catalog_instance *instance)
 {
+    const struct edge *edge = answer->edge;
     const struct catalog *catalog = edge->config.catalog;
     const struct catalog_peer *home = service_home(edge, instance);
     const struct service *service = &instance->service;
     json_t *object = json_object(), *checks = json_array();
 
-    checks_append(catalog, instance, checks);
-    checks_append(catalog, catalog_node(catalog, instance->home), checks);
+    checks_append(answer, instance, checks);
+    checks_append(answer, catalog_node(catalog, instance->home), checks);
     edge_json_put(object, "service", edge_json_text(service->name));
     edge_json_put(object, "id", edge_json_text(instance->id));
     edge_json_put(object, "peer", home ? edge_json_label(&home->name) : json_null());
@@ -442,14 +472,14 @@ static json_t *instance_json(const struct edge *edge, const struct catalog_insta
 }
 
 /* The service whose instances begin at `*at`; that of the next one is there afterwards. */
-static json_t *service_json(const struct edge *edge, struct slice name, uint32_t *at)
+static json_t *service_json(const struct edge_answer *answer, struct slice name, uint32_t *at)
 {
-    const struct catalog *catalog = edge->config.catalog;
+    const struct catalog *catalog = answer->edge->config.catalog;
     json_t *instances = json_array();
     struct service_load load = service_load_of(catalog, name, at);
 
     for (uint32_t i = *at - load.instances; i < *at; i++)
-        edge_json_add(instances, instance_json(edge, catalog_at(catalog, i)));
+        edge_json_add(instances, instance_json(answer, catalog_at(catalog, i)));
     return EDGE_JSON({"name", edge_json_text(name)}, {"healthy", json_integer(load.healthy)},
                      {"load", percent_json(load.mean)}, {"instances", instances});
 }
@@ -462,13 +492,13 @@ void edge_service_list_reply(struct edge_answer *answer, const struct result *re
     json_t *body, *services;
 
     if (answer->slot->filter.size > 0) {
-        body = service_json(answer->edge, name, &at);
+        body = service_json(answer, name, &at);
     } else {
         services = json_array();
         while (catalog && at < catalog_count(catalog) &&
                edge_sees_service(answer->slot, catalog_at(catalog, at)->service.name))
             edge_json_add(services,
-                          service_json(answer->edge, catalog_at(catalog, at)->service.name, &at));
+                          service_json(answer, catalog_at(catalog, at)->service.name, &at));
         body = EDGE_JSON({"services", services});
     }
     edge_json_put(body, "changed", edge_json_number(catalog ? catalog_changed(catalog, name) : 0));
@@ -517,14 +547,14 @@ void edge_service_reply(struct edge_answer *answer, const struct result *result)
     else
         instance = service_find(answer->edge, slot, here, here, &count);
     if (result->status == STATUS_BUSY && instance) { /* it drains, and has requests to end */
-        edge_json_reply(answer, 202, result, instance_json(answer->edge, instance));
+        edge_json_reply(answer, 202, result, instance_json(answer, instance));
     } else if (result->status != STATUS_OK) {
         service_refuse(answer, result, instance);
     } else if (!instance || instance->flags & SERVICE_GONE) {
         edge_answer_no_content(answer, result);
     } else {
         edge_json_reply(answer, result->is_created ? 201 : 200, result,
-                        instance_json(answer->edge, instance));
+                        instance_json(answer, instance));
     }
 }
 
