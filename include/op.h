@@ -550,7 +550,13 @@ struct op_invite {
     uint32_t uses; /* how many peers it admits */
 };
 
-enum token_step { TOKENS_LIST, TOKENS_CREATE, TOKENS_REVOKE };
+enum token_step {
+    TOKENS_LIST,
+    TOKENS_CREATE,
+    TOKENS_REVOKE,
+    TOKENS_RELEASE, /* revokes all tokens, and switches authentication off */
+    TOKENS_CONFIRM  /* has all peers confirm the revocations that this one knows */
+};
 
 /* TOKENS_REVOKE uses `id`, and TOKENS_CREATE the other fields. */
 struct op_tokens {
@@ -563,6 +569,7 @@ struct op_tokens {
     uint64_t id;
     enum token_step step;
     uint8_t scopes; /* TOKEN_* bits */
+    bool is_own;    /* `hash` is that of this peer's admin token file */
 };
 
 /* What the cluster knows about its backups. Each record is JSON that the core does not read. */
@@ -1030,6 +1037,7 @@ struct result {
         struct {
             const struct token *items; /* those that are not revoked, or the new one */
             struct slice secret;       /* of the new token; it is shown only this once */
+            struct slice unconfirmed;  /* the value of Gossamer-Unconfirmed */
             uint32_t count;
         } tokens;
     };

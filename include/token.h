@@ -28,8 +28,15 @@ struct token {
     uint8_t name[TOKEN_NAME_MAX];     /* for people */
     uint8_t prefix[TOKEN_PREFIX_MAX]; /* "ns", or "ns/" and how keys begin; empty: everything */
     uint64_t made_ms, expires_ms;     /* wall clocks; 0: it lives until it is revoked */
+    uint64_t machine; /* the id8 of the peer that has it as its admin token file, or 0 */
+    uint64_t origin;  /* see token_origin; 0: its own id */
     bool is_revoked;
+    bool is_released; /* it is revoked, and the operator has since switched authentication off */
 };
+
+/* A token only moves to later states. Clients need a token unless all tokens are released. */
+enum token_state { TOKEN_VALID, TOKEN_REVOKED, TOKEN_RELEASED };
+enum token_state token_state(const struct token *token);
 
 /* token_text writes the text of a secret. */
 void token_text(const uint8_t secret[TOKEN_HASH_SIZE], char text[TOKEN_TEXT_SIZE]);
@@ -41,6 +48,12 @@ uint64_t token_id(const struct token *token);
 static inline uint32_t token_writer(const struct token *token)
 {
     return (uint32_t)(token_id(token) >> 32);
+}
+/* token_origin returns the id of the token, or of the one that it replaces in the rotation of an
+ * application's credentials. Requests with the same origin share their idempotency keys. */
+static inline uint64_t token_origin(const struct token *token)
+{
+    return token->origin ? token->origin : token_id(token);
 }
 /* token_is_live tells whether it permits anything at this time. */
 bool token_is_live(const struct token *token, uint64_t wall_ms);
@@ -103,8 +116,7 @@ const struct token *tokens_find_id(const struct tokens *tokens, uint64_t id);
 /* tokens_count and tokens_at walk all of them, revoked ones too, by id. */
 uint32_t tokens_count(const struct tokens *tokens);
 const struct token *tokens_at(const struct tokens *tokens, uint32_t index);
-/* tokens_are_asked tells whether there is one that is not revoked: from the first one on nobody is
- * let in without. An expired one counts, or time would open doors. */
+/* tokens_are_asked returns whether clients need a token: some token is not released. */
 bool tokens_are_asked(const struct tokens *tokens);
 /* tokens_digest is the same for equal lists. */
 uint64_t tokens_digest(const struct tokens *tokens);
@@ -112,5 +124,9 @@ uint64_t tokens_digest(const struct tokens *tokens);
  * tokens_invalidate, which is for credentials that are stored elsewhere. It is 0 for NULL. */
 uint64_t tokens_version(const struct tokens *tokens);
 void tokens_invalidate(struct tokens *tokens);
+/* tokens_are_stale returns whether the peer has restarted, and is still fetching the changes that
+ * it has missed. It must accept no client meanwhile. */
+bool tokens_are_stale(const struct tokens *tokens);
+void tokens_set_stale(struct tokens *tokens, bool is_stale);
 
 #endif

@@ -12,8 +12,9 @@
 #include "bisect.h"
 
 struct tokens {
-    uint32_t count, live; /* live: not revoked */
-    uint64_t digest;      /* sum of what each token says */
+    uint32_t count, binding; /* binding: not released */
+    bool is_stale;
+    uint64_t digest; /* sum of what each token says */
     uint64_t version;
     struct token all[TOKENS_MAX];
 };
@@ -33,6 +34,11 @@ void token_hash(struct slice text, uint8_t hash[TOKEN_HASH_SIZE])
 uint64_t token_id(const struct token *token)
 {
     return bytes_load_u64(token->hash);
+}
+
+enum token_state token_state(const struct token *token)
+{
+    return !token->is_revoked ? TOKEN_VALID : token->is_released ? TOKEN_RELEASED : TOKEN_REVOKED;
 }
 
 bool token_is_live(const struct token *token, uint64_t wall_ms)
@@ -93,20 +99,21 @@ enum status tokens_merge(struct tokens *tokens, const struct token *token)
     struct token *known = &tokens->all[at];
     bool is_known = at < tokens->count && token_id(known) == token_id(token);
 
-    if (is_known && (known->is_revoked || !token->is_revoked))
+    if (is_known && token_state(known) >= token_state(token))
         return STATUS_STALE;
     if (!is_known && tokens->count == TOKENS_MAX)
         return STATUS_FULL;
     if (is_known) {
-        tokens->live--;
-        tokens->digest -= hash_xxh64(0, known->hash, TOKEN_HASH_SIZE);
+        tokens->binding--;
+        tokens->digest -= hash_xxh64(token_state(known), known->hash, TOKEN_HASH_SIZE);
         known->is_revoked = true;
+        known->is_released = token->is_released;
     } else {
         memmove(known + 1, known, (tokens->count++ - at) * sizeof(*known));
         *known = *token;
-        tokens->live += !token->is_revoked;
     }
-    tokens->digest += hash_xxh64(known->is_revoked, known->hash, TOKEN_HASH_SIZE);
+    tokens->binding += token_state(known) != TOKEN_RELEASED;
+    tokens->digest += hash_xxh64(token_state(known), known->hash, TOKEN_HASH_SIZE);
     tokens_invalidate(tokens);
     return STATUS_OK;
 }
@@ -143,7 +150,7 @@ const struct token *tokens_at(const struct tokens *tokens, uint32_t index)
 
 bool tokens_are_asked(const struct tokens *tokens)
 {
-    return tokens->live > 0;
+    return tokens->binding > 0;
 }
 
 uint64_t tokens_digest(const struct tokens *tokens)
@@ -159,4 +166,14 @@ uint64_t tokens_version(const struct tokens *tokens)
 void tokens_invalidate(struct tokens *tokens)
 {
     tokens->version++;
+}
+
+bool tokens_are_stale(const struct tokens *tokens)
+{
+    return tokens && tokens->is_stale;
+}
+
+void tokens_set_stale(struct tokens *tokens, bool is_stale)
+{
+    tokens->is_stale = is_stale;
 }

@@ -297,6 +297,8 @@ static const struct cli_command commands[] = {
      cli_tokens_add},
     {"token revoke", "ID|NAME", "revoke an API token on all peers", "gossamer token revoke ci",
      OPTION(YES), 1, 1, cli_tokens_revoke},
+    {"token off", "", "switch authentication off, after all other tokens are revoked",
+     "gossamer token off", OPTION(YES), 0, 0, cli_tokens_off},
     {"cert list", "", "list the proxy's certificates and when they expire", "gossamer cert list", 0,
      0, 0, cli_cert_list},
     {"cert add", "CHAIN.pem [KEY.pem]", "store your own certificate for the proxy on all peers",

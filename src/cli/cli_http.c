@@ -135,6 +135,7 @@ static size_t http_head(char *line, size_t one, size_t size, void *context)
                   {"Date:", reply->date, sizeof(reply->date)},
                   {"Gossamer-Clock:", reply->clock, sizeof(reply->clock)},
                   {"Gossamer-Expires:", reply->expires, sizeof(reply->expires)},
+                  {"Gossamer-Unconfirmed:", reply->unconfirmed, sizeof(reply->unconfirmed)},
                   {"Gossamer-Next:", reply->next, sizeof(reply->next)},
                   {"Gossamer-Later-Rows:", reply->later_rows, sizeof(reply->later_rows)},
                   {"Gossamer-Partitions:", reply->partitions, sizeof(reply->partitions)}};

@@ -340,7 +340,8 @@ struct cli_reply {
     struct buffer body;
     char context[2100], siblings[24], route[512], etag[48];
     char type[128], date[32], expires[32];
-    char clock[16];  /* Gossamer-Clock: not empty if `date` is unconfirmed */
+    char unconfirmed[640]; /* the peers that have not confirmed a revocation */
+    char clock[16];        /* Gossamer-Clock: not empty if `date` is unconfirmed */
     char kept[3600]; /* the other fields that are stored with a value, as `fields` of a request */
     char next[CLI_NEXT_MAX], partitions[32], later_rows[32]; /* of a backup */
 };
@@ -602,6 +603,9 @@ int cli_put_done(const struct cli *cli, const struct cli_reply *reply, const cha
  * -o wide or -o json it returns the whole Gossamer-Route header. */
 const char *cli_route_peers(const struct cli *cli, const struct cli_reply *reply,
                             char buffer[CLI_SAY_MAX]);
+/* cli_report_unconfirmed names the peers that have not confirmed a revocation. It returns
+ * CLI_PARTIAL if one of them may be running, and otherwise `code`. */
+int cli_report_unconfirmed(const struct cli_reply *reply, int code);
 /* cli_change sends a request that changes something, and tells the problem or that it is done.
  * Returns the exit code. */
 int cli_change(const struct cli *cli, const struct cli_request *request, const char *done);
@@ -713,7 +717,8 @@ cli_handler cli_leave, cli_rejoin, cli_drain, cli_undrain, cli_join, cli_block, 
     cli_service_resume, cli_service_hold, cli_service_beat, cli_service_add, cli_members,
     cli_health, cli_version, cli_ring_lookup, cli_ring_show, cli_overlay_lookup, cli_events,
     cli_config_show, cli_init, cli_app_add, cli_app_list, cli_app_show, cli_app_rotate,
-    cli_app_remove, cli_status, cli_tokens_list, cli_tokens_add, cli_tokens_revoke, cli_ui;
+    cli_app_remove, cli_status, cli_tokens_list, cli_tokens_add, cli_tokens_off, cli_tokens_revoke,
+    cli_ui;
 /* data/ */
 cli_handler cli_conflicts, cli_crdt_get, cli_crdt_incr, cli_crdt_sadd, cli_crdt_srem, cli_crdt_hset,
     cli_crdt_hdel, cli_crdt_flag, cli_crdt_set, cli_crdt_observe, cli_crdt_del, cli_edit,

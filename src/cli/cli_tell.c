@@ -282,6 +282,24 @@ const char *cli_route_peers(const struct cli *cli, const struct cli_reply *reply
     return buffer;
 }
 
+int cli_report_unconfirmed(const struct cli_reply *reply, int code)
+{
+    for (struct slice names = slice_text(reply->unconfirmed); names.size > 0;) {
+        struct slice state = text_trim(text_split(&names, ',')), name = text_split(&state, ';');
+
+        if (state.size > 0)
+            fprintf(stderr,
+                    "note: %.*s is not running, and fetches the revocation when it starts\n",
+                    (int)name.size, name.data);
+        else
+            code = cli_fail(CLI_PARTIAL, "repair its connection to the cluster, or stop it",
+                            "%.*s has not confirmed the revocation, and may still accept the "
+                            "credential",
+                            (int)name.size, name.data);
+    }
+    return code;
+}
+
 int cli_change(const struct cli *cli, const struct cli_request *request, const char *done)
 {
     cli_reply_auto reply = {0};
@@ -289,7 +307,7 @@ int cli_change(const struct cli *cli, const struct cli_request *request, const c
 
     if (code == CLI_DONE)
         code = cli_put_done(cli, &reply, done);
-    return code;
+    return cli_report_unconfirmed(&reply, code);
 }
 
 int cli_answer(const struct cli *cli, const struct cli_request *request, json_t **json)

@@ -199,7 +199,7 @@ static void host_tell(struct host *host, const struct host_sockets *sockets)
 
 static bool host_can_serve(struct host *host)
 {
-    return node_is_ready(host->node) &&
+    return node_is_ready(host->node) && !tokens_are_stale(node_tokens(host->node)) &&
            (!host->has_inherited ||
             (node_knows_services(host->node) && !node_is_isolated(host->node) &&
              node_wall_status(host->node, host->now, host->wall_ms) == STATUS_OK));
@@ -218,12 +218,13 @@ static void host_on_turn(struct ev_loop *loop, ev_prepare *watcher, int events)
         host_notify("READY=1");
         host->ready_at = 0;
     }
-    /* Until the stored tokens are read, the peer would take itself for one that needs none. Clients
+    /* Until the tokens are read and up to date, the peer could accept a revoked one. Clients
      * that have waited through a restart wait a little longer, rather than get an error. */
-    is_early = host->has_inherited && host->ready_at != 0;
+    is_early =
+        (host->has_inherited && host->ready_at != 0) || tokens_are_stale(node_tokens(host->node));
     host_http_hold(host->http, is_early || !node_is_booted(host->node));
     host_proxy_hold(host->proxy, is_early);
-    if (host->ready_at != 0 || !node_is_joined(host->node))
+    if (is_early || host->ready_at != 0 || !node_is_joined(host->node))
         return;
     host_reload_warn_ignored(host);
     ev_prepare_stop(loop, watcher);

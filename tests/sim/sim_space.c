@@ -6,12 +6,14 @@
  *   N2  a peer that knows the policy never shows two values of a key, and all owners end equal (D3)
  *   N3  a key that exists unchanged during a walk through a listing appears in it exactly once, in
  *       order, whatever peers join, leave or die between two pages
+ *   N8  a peer that has confirmed a revocation has it
  *
  * Draws come from a generator of its own: profiles without spaces run as they did. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "sim.h"
+#include "text.h"
 
 #define THINK_US INSTANT_MS(60)
 #define ACTORS 5
@@ -19,7 +21,16 @@
 #define WALK_KEYS 23 /* several pages of each size drawn */
 #define NAMES 4      /* namespaces whose settings change */
 
-enum space_job { JOB_NONE, JOB_SETTLE, JOB_STOCK, JOB_SET, JOB_WRITE, JOB_READ, JOB_PAGE };
+enum space_job {
+    JOB_NONE,
+    JOB_SETTLE,
+    JOB_STOCK,
+    JOB_SET,
+    JOB_WRITE,
+    JOB_READ,
+    JOB_PAGE,
+    JOB_CONFIRM
+};
 
 struct space_actor {
     enum space_job job;
@@ -27,6 +38,9 @@ struct space_actor {
     ticket ticket;
     bool is_known_lww; /* JOB_READ: the peer knew the policy when it was asked */
     uint32_t number;   /* JOB_STOCK: key being stored */
+    /* JOB_CONFIRM: a token that the peer knew as revoked, and the boots of the active peers */
+    uint64_t revoked;
+    uint32_t boots[SIM_PEERS_MAX];
     /* the walk this actor is on */
     uint32_t next;
     char after[32];
@@ -141,10 +155,25 @@ static enum space_job space_choose(struct sim_space *space, uint32_t index)
     if (space->stocked < WALK_KEYS)
         return index == 0 ? JOB_STOCK : JOB_NONE;
     if (index == 0)
-        return prng_chance(&space->rng, 1, 8) ? JOB_SET : JOB_READ;
+        return space->actors[0].revoked         ? JOB_CONFIRM
+               : prng_chance(&space->rng, 1, 8) ? JOB_SET
+                                                : JOB_READ;
     if (index <= 2)
         return prng_chance(&space->rng, 1, 2) ? JOB_WRITE : JOB_READ;
     return JOB_PAGE;
+}
+
+static void space_ask_confirmation(struct sim *sim, struct space_actor *actor, struct op *op)
+{
+    const struct node *node = sim->nodes[actor->node].node;
+    const struct token *token = tokens_find_id(node_tokens(node), actor->revoked);
+
+    *op = (struct op){.kind = OP_TOKENS, .tokens.step = TOKENS_CONFIRM};
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        actor->boots[i] = token && token->is_revoked && sim->nodes[i].node &&
+                                  node_place_of(node, &sim->nodes[i].identity.id) == PLACE_ACTIVE
+                              ? sim->nodes[i].boot
+                              : UINT32_MAX;
 }
 
 /* Makes the request of a job. */
@@ -163,6 +192,9 @@ static void space_ask(struct sim *sim, struct space_actor *actor, struct op *op,
         space_draw(space, op, room[0]);
         if (op->space.settings.set == 0)
             space_draw_token(node_tokens(sim->nodes[actor->node].node), op);
+        actor->revoked = op->kind == OP_TOKENS ? op->tokens.id : 0;
+    } else if (actor->job == JOB_CONFIRM) {
+        space_ask_confirmation(sim, actor, op);
     } else if (actor->job == JOB_STOCK) {
         actor->number = space->stocked;
         op->key = space_text(room[0], "w/", actor->number);
@@ -259,6 +291,30 @@ static void space_read(struct sim *sim, const struct space_actor *actor,
         sim_fail(sim, "N2: peer-%u shows %u values under lww", actor->node, values);
 }
 
+/* N8. A peer that has restarted meanwhile may not have stored the revocation. */
+static void space_confirmed(struct sim *sim, struct space_actor *actor, const struct result *result)
+{
+    struct slice names = result->status == STATUS_OK ? result->tokens.unconfirmed : SLICE_NONE;
+
+    for (uint32_t i = 0; result->status == STATUS_OK && i < sim->node_count; i++) {
+        const struct sim_node *peer = &sim->nodes[i];
+        const struct token *token = peer->node && peer->boot == actor->boots[i]
+                                        ? tokens_find_id(node_tokens(peer->node), actor->revoked)
+                                        : NULL;
+        bool is_named = false;
+        char name[32];
+
+        (void)snprintf(name, sizeof name, "peer-%u", peer->index);
+        for (struct slice rest = names; rest.size > 0;)
+            is_named |= slice_equal(text_trim(text_split(&rest, ',')), slice_text(name));
+        if (token && !token->is_revoked && !is_named &&
+            node_place_of(sim->nodes[actor->node].node, &peer->identity.id) == PLACE_ACTIVE)
+            sim_fail(sim, "N8: %s accepts a revoked token, and peer-%u does not name it", name,
+                     actor->node);
+    }
+    actor->revoked = 0;
+}
+
 static void space_answered(struct sim *sim, struct space_actor *actor, const struct result *result)
 {
     enum space_job job = actor->job;
@@ -268,6 +324,8 @@ static void space_answered(struct sim *sim, struct space_actor *actor, const str
         sim->space->is_settled = true;
     if (job == JOB_STOCK && result->status == STATUS_OK)
         sim->space->stocked++;
+    if (job == JOB_CONFIRM)
+        space_confirmed(sim, actor, result);
     if (job == JOB_PAGE)
         space_page(sim, actor, result);
     if (job == JOB_READ)

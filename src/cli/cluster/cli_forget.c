@@ -255,8 +255,9 @@ static int forget_send(const struct cli *cli, const json_t *member, const struct
     if (code == CLI_DONE)
         code =
             forget_report(cli, risk,
-                          is_expelled ? "expelled: other peers are taking over its data. It still "
-                                        "has the cluster key; rotate that key with `gossamer keys`"
+                          is_expelled ? "expelled: its admin token is revoked, and other peers are "
+                                        "taking over its data. It still has the cluster key; "
+                                        "rotate that key with `gossamer keys`"
                                       : "forgotten: other peers are taking over its data",
                           &reply);
     if (code == CLI_DONE && cli->options[OPTION_FORCE] && !is_expelled)
@@ -264,7 +265,7 @@ static int forget_send(const struct cli *cli, const json_t *member, const struct
                 "warning: if this peer returns, it brings back its old writes, even after `restore "
                 "--replace`; to prevent that, run `gossamer forget --revoke %.64s`\n",
                 id);
-    return code;
+    return cli_report_unconfirmed(&reply, code);
 }
 
 int cli_forget(struct cli *cli)

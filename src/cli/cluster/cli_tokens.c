@@ -121,7 +121,9 @@ static int token_find(const struct cli *cli, const char *name, char id[17])
 int cli_tokens_revoke(struct cli *cli)
 {
     char path[CLI_URL_MAX], id[17];
+    json_auto_t *json = NULL;
     int code = CLI_DONE;
+    bool is_last;
 
     if (token_is_id(cli->arguments[0]))
         snprintf(id, sizeof(id), "%s", cli->arguments[0]);
@@ -133,5 +135,24 @@ int cli_tokens_revoke(struct cli *cli)
     if (code != CLI_DONE)
         return code;
     (void)snprintf(path, sizeof(path), "/v1/tokens/%s", id);
-    return cli_change(cli, &(struct cli_request){.method = "DELETE", .path = path}, "revoked");
+    is_last =
+        json_array_size(json_object_get(json = cli_get_quietly(cli, "/v1/tokens"), "tokens")) == 1;
+    code = cli_change(cli, &(struct cli_request){.method = "DELETE", .path = path}, "revoked");
+    if (is_last && (code == CLI_DONE || code == CLI_PARTIAL))
+        fputs("note: that was the last token, and clients still need one. To create another, use "
+              "the admin socket, or restart a peer with http.admin_token_file\n",
+              stderr);
+    return code;
+}
+
+int cli_tokens_off(struct cli *cli)
+{
+    int code = cli_consent(cli, "Clients on the machine of a peer without http.admin_token_file "
+                                "will have full access, without a token.");
+
+    return code != CLI_DONE ? code
+                            : cli_change(cli,
+                                         &(struct cli_request){.method = "DELETE",
+                                                               .path = "/v1/tokens?confirm=off"},
+                                         "only peers with http.admin_token_file need a token now");
 }

@@ -43,18 +43,23 @@ static bool serve_is_held(const struct edge_conn *conn)
 
 /* --- flows */
 
+static void serve_make_ready(struct edge_conn *conn, struct http_slot *slot)
+{
+    slot->base.state = SLOT_READY;
+    conn->ring.open--;
+    conn->ring.ready++;
+}
+
 /* Passes a result to the request's flow. Returns false if the result is the request's last. */
 static bool serve_flow_resume(struct edge_conn *conn, struct http_slot *slot,
                               const struct result *result)
 {
-    if (!slot->flow)
+    if (!slot->flow || slot->confirmed_kind)
         return false;
     slot->flow->context = slot; /* slots move when the ring grows */
     if (!flow_resume(slot->flow, result, conn->now - slot->asked))
         return false;
-    slot->base.state = SLOT_READY;
-    conn->ring.open--;
-    conn->ring.ready++;
+    serve_make_ready(conn, slot);
     return true;
 }
 
@@ -70,12 +75,43 @@ static bool serve_flow_next(struct edge_conn *conn, struct op *op, uint32_t *num
         ++*number;
     if (!edge_transfer_may_run(conn, *number))
         return false;
-    if (!slot->transfer || !edge_transfer_rechecks(conn, slot->transfer, op))
+    if (slot->confirmed_kind)
+        *op = (struct op){.kind = OP_TOKENS, .tokens.step = TOKENS_CONFIRM};
+    else if (!slot->transfer || !edge_transfer_rechecks(conn, slot->transfer, op))
         *op = slot->flow->op;
     slot->base.state = SLOT_OPEN;
     ring->ready--;
     ring->open++;
     return true;
+}
+
+/* --- revocations. A request that has revoked a credential ends with a confirmation by all peers.
+ * Its route then renders a plain success. */
+
+static bool serve_revokes(const struct op *op)
+{
+    if (op->kind == OP_TOKENS)
+        return op->tokens.step == TOKENS_REVOKE || op->tokens.step == TOKENS_RELEASE;
+    return op->kind == OP_FORGET
+               ? op->forget.expels
+               : op->kind == OP_DELETE && slice_equal(op->ns, slice_text(S3_KEYS_NAMESPACE));
+}
+
+/* Returns the result to render, which may be `success`, or NULL if the confirmation comes first. */
+static const struct result *serve_confirm(struct edge_conn *conn, struct http_slot *slot,
+                                          const struct result *result, struct result *success)
+{
+    if (slot->confirmed_kind) {
+        *success = (struct result){.kind = slot->confirmed_kind};
+        slot->unconfirmed =
+            result->status == STATUS_OK ? result->tokens.unconfirmed : slice_text("other-peers");
+        return success;
+    }
+    if (result->status != STATUS_OK || (result->kind == OP_TOKENS && result->tokens.items))
+        return result;
+    slot->confirmed_kind = result->kind;
+    serve_make_ready(conn, slot);
+    return NULL;
 }
 
 /* --- answers */
@@ -103,6 +139,7 @@ static void serve_reply(struct edge_conn *conn, uint32_t number, const struct re
 {
     struct http_slot *slot = http_slot_at(&conn->ring, number);
     struct edge_answer answer;
+    struct result success;
     bool is_traced;
 
     if (slot->transfer) {
@@ -119,6 +156,8 @@ static void serve_reply(struct edge_conn *conn, uint32_t number, const struct re
         edge_conn_flush(conn); /* what a stream has said; the next op comes now */
         return;
     }
+    if (slot->revokes && !(result = serve_confirm(conn, slot, result, &success)))
+        return;
     if (slot->is_begun)
         edge_conn_flush(conn); /* or its end does */
     conn->ring.open -= !result->is_more;
@@ -454,6 +493,8 @@ static bool serve_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
             break;
         }
     }
+    if (serve_revokes(op))
+        http_slot_at(&conn->ring, *slot)->revokes = true;
     return true;
 }
 

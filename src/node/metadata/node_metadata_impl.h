@@ -22,6 +22,27 @@ void node_factor_others(struct node *node, const struct op *op, struct result *r
 /* node_expel.c */
 void node_expel_learned(struct node *node, uint64_t id8);
 
+/* node_tokens.c, node_tokens_sync.c */
+#define TOKENS_PREFIX "token/"
+#define TOKENS_ASKED_MAX 8u
+/* What a starting peer needs to fetch the tokens. */
+struct node_tokens {
+    uint64_t asked[TOKENS_ASKED_MAX]; /* the peers whose reply is missing */
+    uint32_t open, next;              /* their number; the index of the member to ask next */
+    bool has_booted;
+};
+/* Moves a token to a later state, and stores it. STALE: it has reached that state. OK: `task`, if
+ * it is not 0, learns of the commit. OVERLOAD: it is stored later. */
+enum status node_tokens_advance(struct node *node, const struct token *token,
+                                enum token_state state, uint64_t task);
+/* Asks this cell, and the subtrees from the bucket `from` on, to confirm all revocations. */
+void node_tokens_confirm(struct node *node, struct node_task *task, uint8_t from);
+void node_tokens_poll(struct node *node, uint64_t peer, const struct frame *frame,
+                      struct slice body);
+void node_tokens_booted(struct node *node);
+void node_tokens_timer(struct node *node);
+void node_tokens_peer_lost(struct node *node, uint64_t id8, link_id unsent);
+
 /* node_settings.c */
 enum status node_space_check(struct node *node, const struct op *op);
 bool node_space_sets_history(const struct op *op);

@@ -1,7 +1,6 @@
-/* node_tokens.c: API tokens: every peer has all of them, so that any peer lets a client in or turns
- * it away by itself, also one that is cut off. They travel as settings of namespaces do: told at
- * once, compared by TABLE when digests differ, kept in `sys`. A peer that is cut off hears of a
- * revocation when it is back; a token that expires needs no hearing. */
+/* node_tokens.c: the API tokens. Every peer has all of them, so that it authorizes clients by
+ * itself, even while it is cut off. They form a replicated list; node_tokens_sync.c confirms
+ * revocations, and fetches them after a restart. */
 #include "node_metadata_impl.h"
 
 #define TOKENS_AIR 24 /* places that stay free for what is made at several peers at once */
@@ -17,6 +16,16 @@ static enum status tokens_take(struct node *node, const struct token *token, uin
     node_trace(node, TRACE_TOKEN_CHANGED, token_id(token), token->is_revoked, 0);
     return node_replicated_changed(node, SUBSYSTEM_TOKENS, token, task) ? STATUS_OK
                                                                         : STATUS_OVERLOAD;
+}
+
+enum status node_tokens_advance(struct node *node, const struct token *token,
+                                enum token_state state, uint64_t task)
+{
+    struct token later = *token;
+
+    later.is_revoked = state >= TOKEN_REVOKED;
+    later.is_released = state >= TOKEN_RELEASED;
+    return tokens_take(node, &later, task);
 }
 
 /* Copies a text whose bound was checked, and returns its size. */
@@ -36,7 +45,10 @@ static void tokens_received(struct node *node, uint64_t peer, struct slice body)
     struct token token = {.scopes = message->scopes,
                           .made_ms = message->made_ms,
                           .expires_ms = message->expires_ms,
-                          .is_revoked = message->is_revoked != 0};
+                          .machine = message->machine,
+                          .origin = message->origin,
+                          .is_revoked = message->is_revoked != 0,
+                          .is_released = message->is_revoked && !message->keeps_auth};
 
     (void)peer;
     if (status != STATUS_OK || message->hash.size != TOKEN_HASH_SIZE) {
@@ -61,7 +73,10 @@ static void tokens_encode(struct node *node, const void *entry, struct writer *n
                                               .prefix = slice_of(token->prefix, token->prefix_size),
                                               .made_ms = token->made_ms,
                                               .expires_ms = token->expires_ms,
-                                              .is_revoked = token->is_revoked}};
+                                              .is_revoked = token->is_revoked,
+                                              .keeps_auth = token_state(token) == TOKEN_REVOKED,
+                                              .machine = token->machine,
+                                              .origin = token->origin}};
 
     (void)node;
     write_u64(name, token_id(token));
@@ -78,13 +93,18 @@ static uint64_t tokens_sum(const struct node *node)
     return tokens_digest(node->tokens);
 }
 
-static const struct replicated_list tokens_replicated = {.prefix = "token/",
+static const struct replicated_list tokens_replicated = {.prefix = TOKENS_PREFIX,
                                                          .at = tokens_entry,
                                                          .encode = tokens_encode,
                                                          .merge = tokens_received,
+                                                         .poll = node_tokens_poll,
                                                          .digest = tokens_sum};
 
-const struct node_subsystem node_tokens_subsystem = {.list = &tokens_replicated};
+const struct node_subsystem node_tokens_subsystem = {.state_size = sizeof(struct node_tokens),
+                                                     .booted = node_tokens_booted,
+                                                     .timer = node_tokens_timer,
+                                                     .list = &tokens_replicated,
+                                                     .peer_lost = node_tokens_peer_lost};
 
 /* --- what an operator asks */
 
@@ -128,6 +148,7 @@ static void tokens_add(struct node *node, struct node_task *task)
 {
     const struct op *op = &task->op;
     struct token token = {.scopes = op->tokens.scopes,
+                          .machine = op->tokens.is_own ? node->self : 0,
                           .made_ms = node->wall_ms,
                           .expires_ms = op->tokens.ttl_ms ? node->wall_ms + op->tokens.ttl_ms : 0};
     uint8_t secret[TOKEN_HASH_SIZE];
@@ -142,9 +163,12 @@ static void tokens_add(struct node *node, struct node_task *task)
     for (uint32_t i = 0; token_app(&token).size > 0 && i < tokens_count(node->tokens); i++) {
         const struct token *other = tokens_at(node->tokens, i);
 
-        if (!other->is_revoked && other->made_ms >= token.made_ms &&
-            slice_equal(token_app(other), token_app(&token)))
+        if (other->is_revoked || !slice_equal(token_app(other), token_app(&token)))
+            continue;
+        if (other->made_ms >= token.made_ms)
             token.made_ms = other->made_ms + 1;
+        if (slice_equal(slice_of(other->name, other->name_size), op->tokens.name))
+            token.origin = token_origin(other);
     }
     node->ports.entropy.fill(node->ports.entropy.context, secret, sizeof(secret));
     token_text(secret, text);
@@ -178,6 +202,22 @@ static void tokens_revoke(struct node *node, struct node_task *task)
     tokens_change(node, task, &revoked);
 }
 
+/* The reply waits for the first change. If the others are lost, tokens are merely still required.
+ */
+static void tokens_release(struct node *node, struct node_task *task)
+{
+    enum status status = node->is_read_only ? STATUS_READ_ONLY : STATUS_STALE;
+
+    for (uint32_t i = 0; status != STATUS_READ_ONLY && i < tokens_count(node->tokens); i++) {
+        enum status changed = node_tokens_advance(node, tokens_at(node->tokens, i), TOKEN_RELEASED,
+                                                  status == STATUS_STALE ? task->id : 0);
+
+        status = status == STATUS_STALE ? changed : status;
+    }
+    if (status != STATUS_OK)
+        node_tokens_stored(node, task, status == STATUS_STALE ? STATUS_OK : status);
+}
+
 static void tokens_list(struct node *node, struct node_task *task)
 {
     const struct node_outcome outcome = {.status = STATUS_OK};
@@ -208,6 +248,12 @@ void node_tokens_begin(struct node *node, struct node_task *task)
         tokens_add(node, task);
     else if (task->op.tokens.step == TOKENS_REVOKE)
         tokens_revoke(node, task);
+    else if (task->op.tokens.step == TOKENS_RELEASE)
+        tokens_release(node, task);
+    else if (task->op.tokens.step == TOKENS_CONFIRM && node->place)
+        node_tokens_confirm(node, task, 0);
+    else if (task->op.tokens.step == TOKENS_CONFIRM)
+        node_tokens_stored(node, task, STATUS_OK);
     else
         tokens_list(node, task);
 }

@@ -80,8 +80,10 @@ static void link_free(struct node *node, struct node_link *link, enum status rea
 
     ensure(link->state != LINK_FREE);
     node_trace(node, TRACE_LINK_CLOSED, link->id, peer, reason);
-    if (known && known->link == link)
+    if (known && known->link == link) {
         known->link = NULL;
+        known->is_refusing = reason == STATUS_REFUSED;
+    }
     map_remove(&node->state.net->link_by_id, link_key(&link->id));
     heap_remove(&node->timers, &link->timer.in_timers);
     list_remove(&link->in_packed);

@@ -84,9 +84,10 @@ struct node_peer {
         *bulk_in;                /* for large messages to it and from it: node_bulk_link.c */
     instant bulk_retry_at;       /* until then large messages use `link`, because a dial failed */
     instant cut_at;              /* when a dial was last met by silence; 0: never */
+    bool is_refusing;            /* the last dial was refused, so its process is not running */
     instant heard_at, missed_at; /* its last word; the last turn it let pass without any */
     uint64_t relay_key;          /* node_relay.c: the relay that was tried last */
-    instant refused_until; /* it is believed to run another release until then */
+    instant refused_until;       /* it is believed to run another release until then */
     instant draining_until;      /* its last reply showed that it is draining */
     bool knows_us;               /* as we are on the placement list: node_farewell.c */
     bool is_shy;    /* it gave no vote when asked: in recovery, say. Others are asked after it */

@@ -48,7 +48,7 @@ TEST(test_lists_merge_alike_in_any_order)
     assert_int_equal(tokens_merge(a, &gone), STATUS_OK);
     assert_int_equal(tokens_merge(a, &one), STATUS_STALE);
     assert_int_equal(tokens_merge(b, &gone), STATUS_OK);
-    assert_false(tokens_are_asked(b));
+    assert_true(tokens_are_asked(b));
     assert_int_equal(tokens_merge(b, &one), STATUS_STALE);
     assert_int_equal(tokens_merge(b, &two), STATUS_OK);
     assert_true(tokens_digest(a) == tokens_digest(b));

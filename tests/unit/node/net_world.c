@@ -342,6 +342,9 @@ static void net_family_shown(struct net_reply *reply, const struct result *resul
         net_body_shown(reply->bodies[0], result->sql ? result->sql->rows : SLICE_NONE);
         reply->number = result->sql ? result->sql->missing : 0;
         break;
+    case OP_TOKENS:
+        net_body_shown(reply->bodies[0], result->tokens.unconfirmed);
+        break;
     case OP_INVITE:
         reply->expires_ms = result->invite.expires_ms;
         if (result->invite.secret.size)

@@ -23,7 +23,7 @@ json_t *edge_token_json(const struct token *token);
 /* edge_tokens_check_first refuses the token of call->op if it would be the first and lacks the
  * scope admin, because no client could create or revoke tokens afterwards. False: call->fault. */
 bool edge_tokens_check_first(struct edge_call *call);
-edge_build edge_tokens_list, edge_tokens_revoke;
+edge_build edge_tokens_list, edge_tokens_off, edge_tokens_revoke;
 edge_finish edge_tokens_body;
 edge_render edge_tokens_reply;
 

@@ -49,12 +49,29 @@ enum edge_verdict edge_tokens_revoke(struct edge_call *call)
                        "revoke tokens",
                        NULL);
         edge_fault_hint(call->fault,
-                        "create another admin token first with `gossamer token add NAME admin`, or "
-                        "revoke all other tokens first",
+                        "create another admin token first with `gossamer token add NAME admin`",
                         NULL);
         return VERDICT_FAULT;
     }
     call->op->tokens.step = TOKENS_REVOKE;
+    return VERDICT_OP;
+}
+
+/* Only the caller's own token may be valid, so that no application loses its data by accident. */
+enum edge_verdict edge_tokens_off(struct edge_call *call)
+{
+    const struct tokens *tokens = call->edge->config.tokens;
+    struct slice confirm;
+
+    if (!edge_query_get(call, "confirm", &confirm) || !slice_equal(confirm, slice_text("off")))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "this switches authentication off, and needs `confirm=off`");
+    for (uint32_t i = 0; tokens && i < tokens_count(tokens); i++)
+        if (tokens_at(tokens, i) != call->token &&
+            token_is_live(tokens_at(tokens, i), call->edge->wall_ms))
+            return edge_call_fault(call, PROBLEM_CONFLICT,
+                                   "other tokens are valid; revoke them first");
+    call->op->tokens.step = TOKENS_RELEASE;
     return VERDICT_OP;
 }
 
@@ -117,6 +134,7 @@ static const char *tokens_field(struct edge_call *call, const char *name, const 
             !edge_hex_read(edge_json_slice(value), hash))
             return "64 lowercase hex digits";
         op->tokens.hash = edge_call_copy(call, slice_of(hash, sizeof hash));
+        op->tokens.is_own = bytes_load_u64(hash) == call->edge->admin_id;
         return NULL;
     }
     if (strcmp(name, "created") == 0 || strcmp(name, "expires") == 0)

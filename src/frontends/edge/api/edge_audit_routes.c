@@ -25,6 +25,7 @@ static const struct {
     {"/v1/backups/{record}", EDGE_PUT, "backups.set"},
     {"/v1/backups/{record}", EDGE_DELETE, "backups.remove"},
     {"/v1/tokens", EDGE_POST, "token.add"},
+    {"/v1/tokens", EDGE_DELETE, "token.off"},
     {"/v1/tokens/{id}", EDGE_DELETE, "token.revoke"},
     {"/v1/cluster/keys", EDGE_POST, "cluster-key.add"},
     {"/v1/cluster/keys/{id}/use", EDGE_PUT, "cluster-key.use"},

@@ -187,6 +187,8 @@ static const struct edge_route EDGE_ROUTES[] = {
     {"/v1/tokens", EDGE_POST, SCOPE_ADMIN, false, EDGE_JSON_SIZE_MAX, "", "", OP_TOKENS, NULL,
      edge_tokens_body, NULL, edge_tokens_reply, "Create an API token; its secret is shown once",
      NULL},
+    {"/v1/tokens", EDGE_DELETE, SCOPE_ADMIN, false, 0, "confirm", "", OP_TOKENS, edge_tokens_off,
+     NULL, NULL, edge_tokens_reply, "Revoke the last token, and switch authentication off", NULL},
     {"/v1/tokens/{id}", EDGE_DELETE, SCOPE_ADMIN, false, 0, "", "", OP_TOKENS, edge_tokens_revoke,
      NULL, NULL, edge_tokens_reply, "Revoke an API token", NULL},
     {"/v1/audit", GET_HEAD, SCOPE_ADMIN, false, 0, "since next limit consistency timeout", "",
@@ -627,7 +629,7 @@ static bool edge_route_idempotency(struct edge_call *call)
     if (key.size < 1 || key.size > IDEMPOTENCY_SIZE_MAX || !text_is_visible(key))
         return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
                            "Idempotency-Key must be 1 to 128 visible ASCII characters");
-    call->op->idempotency = edge_call_copy(call, key);
+    call->op->idempotency = edge_auth_idempotency(call, key);
     return true;
 }
 

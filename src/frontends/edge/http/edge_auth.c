@@ -3,6 +3,7 @@
  * browser starts must come from our own pages, and a token must fit where one is set. */
 #include <strings.h>
 #include "edge_http.h"
+#include "field.h"
 
 /* Exactly four decimal numbers up to 255: "127.1" or "0x7f.1" are names, and not ours. */
 static bool edge_is_ipv4(struct slice text)
@@ -183,11 +184,27 @@ static bool edge_auth_scope(struct edge_call *call)
     return false;
 }
 
+struct slice edge_auth_idempotency(struct edge_call *call, struct slice key)
+{
+    struct writer out = writer_local(8 + IDEMPOTENCY_SIZE_MAX);
+    uint8_t hash[TOKEN_HASH_SIZE];
+    char text[TOKEN_HASH_SIZE];
+
+    if (call->is_trusted || !edge_auth_is_required(&call->edge->config))
+        return edge_call_copy(call, key);
+    write_u64(&out, call->token ? token_origin(call->token) : call->edge->admin_id);
+    write_slice(&out, key);
+    token_hash(writer_done(&out), hash);
+    field_put_hex(hash, sizeof text / 2, text);
+    return edge_call_copy(call, slice_of(text, sizeof text));
+}
+
 enum edge_verdict edge_auth_reach(struct edge_call *call, enum edge_verdict verdict)
 {
     const struct op *op = call->op;
 
-    if (verdict == VERDICT_FAULT || !call->token ||
+    /* The error of a route of services could reveal which instances exist. */
+    if ((verdict == VERDICT_FAULT && !call->slot->serves_apps) || !call->token ||
         edge_auth_covers(call->edge, call->token, op->ns, op_key_prefix(op)) ||
         (call->slot->serves_apps && call->slot->app.size > 0))
         return verdict;

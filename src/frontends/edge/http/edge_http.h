@@ -155,6 +155,8 @@ bool edge_auth_call(struct edge_call *call);
 bool edge_auth_is_admin(struct edge_call *call);
 /* edge_auth_may_write returns whether the caller has the scope write. */
 bool edge_auth_may_write(struct edge_call *call);
+/* edge_auth_idempotency returns a copy of an Idempotency-Key that no other credential can send. */
+struct slice edge_auth_idempotency(struct edge_call *call, struct slice key);
 /* edge_auth_reach checks that a token of some keys is used for an op about them. */
 enum edge_verdict edge_auth_reach(struct edge_call *call, enum edge_verdict verdict);
 

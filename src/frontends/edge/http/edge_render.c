@@ -142,6 +142,7 @@ void edge_answer_route(struct edge_answer *answer, const struct result *result)
     unsigned count = result && result->route_count <= ROUTE_MAX ? result->route_count : 0;
     bool begins_here = count && (result->route[0].roles & ROLE_EDGE);
 
+    edge_put_value_field(out, "Gossamer-Unconfirmed: ", answer->slot->unconfirmed);
     EDGE_PUT(out, "Gossamer-Route: ");
     if (!begins_here) {
         edge_put_peer(out, &answer->edge->config.name);

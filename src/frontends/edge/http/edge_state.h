@@ -163,6 +163,7 @@ struct http_slot {
     bool has_long_reals; /* a score in the JSON response needs EDGE_DIGITS_EXACT digits */
     bool serves_apps;    /* the route itself keeps an application to its own service */
     bool shows_secrets;  /* secrets=true, which a backup uses */
+    bool revokes;        /* an op has revoked a credential, which all peers must confirm */
     bool is_mute;        /* a stream that says nothing while nothing happens */
     unsigned part;       /* it is operation number so many of a batch, 0: a request of its own */
     enum edge_form form;
@@ -171,6 +172,8 @@ struct http_slot {
     unsigned allow;                         /* methods for Allow, with 405 and OPTIONS */
     const struct edge_route *route;         /* NULL when no route was found */
     const struct edge_routes *site;         /* NULL: Gossamer's own */
+    enum op_kind confirmed_kind;            /* of the last result, while that is confirmed */
+    struct slice unconfirmed;               /* for Gossamer-Unconfirmed; in the result */
     uint64_t wanted;                        /* FORM_ONE: the entity tag; of events: topics */
     unsigned wanted_type;                   /* enum value_type of an update, 0: a plain value */
     uint32_t limit;                         /* of a listing */

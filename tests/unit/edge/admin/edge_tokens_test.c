@@ -92,7 +92,11 @@ TEST(test_revoking)
     assert_int_equal(client.op.tokens.step, TOKENS_REVOKE);
     assert_int_equal(client.op.tokens.id, 0xab);
     client_reply(&client, &result);
-    assert_has(client_take(&client), "HTTP/1.1 204 ");
+    assert_true(client_send(&client, ""));
+    assert_int_equal(client.op.tokens.step, TOKENS_CONFIRM);
+    result.tokens.unconfirmed = slice_text("n2, n3;stopped");
+    client_reply(&client, &result);
+    assert_has(client_take(&client), "\r\nGossamer-Unconfirmed: n2, n3;stopped\r\n");
     assert_true(client_ask(&client, "DELETE /v1/tokens/00000000000000ac", ""));
     result.status = STATUS_MISSING;
     client_reply(&client, &result);

@@ -35,6 +35,39 @@ static void assert_out(struct net *net)
     assert_int_equal(rows, 3 * KEYS);
 }
 
+TEST(test_the_admin_token_of_an_expelled_machine_is_revoked)
+{
+    static const struct {
+        const char *name;
+        unsigned machine; /* whose admin token file it is; 0: not recorded */
+        bool ends;
+    } rows[] = {{"admin@renamed", 3, true},
+                {"admin@Peer-3.example.org", 0, true},
+                {"admin@peer-3", 2, false},
+                {"admin@peer-30", 0, false},
+                {"ops@peer-3", 0, false}};
+    struct net *net = net_formed(4, 3);
+
+    for (uint8_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        uint8_t hash[TOKEN_HASH_SIZE] = {[7] = i + 1u};
+        struct op op = {.kind = OP_TOKENS,
+                        .tokens = {.step = TOKENS_CREATE,
+                                   .name = slice_text(rows[i].name),
+                                   .hash = slice_of(hash, sizeof hash),
+                                   .scopes = TOKEN_ADMIN,
+                                   .is_own = rows[i].machine != 0}};
+
+        assert_int_equal(net_do(net, rows[i].machine, &op)->status, STATUS_OK);
+    }
+    net_run(net, 3000);
+    assert_int_equal(expel(net, 0, 3), STATUS_OK);
+    net_run(net, 10000);
+    for (uint8_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        assert_int_equal(tokens_find_id(node_tokens(net->peers[1].node), i + 1u)->is_revoked,
+                         rows[i].ends);
+    net_delete(net);
+}
+
 TEST(test_I3_an_expelled_peer_stops_for_ever)
 {
     struct net *net = with_keys();

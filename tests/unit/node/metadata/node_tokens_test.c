@@ -73,6 +73,106 @@ TEST(test_a_cut_off_peer_learns_of_a_revocation)
     net_delete(net);
 }
 
+/* Returns the peers that have not confirmed. */
+static const char *confirm(struct net *net, unsigned index)
+{
+    struct op op = {.kind = OP_TOKENS, .tokens.step = TOKENS_CONFIRM};
+
+    assert_int_equal(net_do(net, index, &op)->status, STATUS_OK);
+    return net->reply.bodies[0];
+}
+
+static void cut_off(struct net *net, unsigned index, bool is_cut)
+{
+    for (unsigned i = 0; i < NET_PEERS; i++)
+        net->cut[index][i] = net->cut[i][index] = is_cut && i != index;
+}
+
+TEST(test_a_confirmation_tells_a_cut_off_peer_from_a_stopped_one)
+{
+    struct net *net = net_formed(5, 3);
+    uint64_t id = add(net, 0, 0);
+
+    net_run(net, 100);
+    assert_string_equal(confirm(net, 0), "");
+    net_kill(net, 3);
+    cut_off(net, 4, true);
+    assert_int_equal(revoke(net, 0, id), STATUS_OK);
+    for (unsigned i = 0; i < 2; i++) { /* before and after both are declared dead */
+        assert_string_equal(confirm(net, 0), "peer-4, peer-3;stopped");
+        net_run(net, 30000);
+    }
+    cut_off(net, 4, false);
+    while (strstr(confirm(net, 0), "peer-4"))
+        assert_int_equal(state_at(net, 1, id), 'r');
+    assert_int_equal(state_at(net, 4, id), 'r');
+    net_delete(net);
+}
+
+/* Boots peers, and checks what each knows at the moment when it would accept clients. */
+static void expect_at_start(struct net *net, unsigned first, unsigned end, uint64_t id, int state)
+{
+    for (unsigned i = first; i < end; i++)
+        net_boot(net, i);
+    for (unsigned ms = 0, serving = 0; serving < end - first; ms++) {
+        assert_true(ms < NET_FOREVER);
+        serving = 0;
+        for (unsigned i = first; i < end; i++) {
+            const struct node *node = net->peers[i].node;
+
+            if (!node_is_booted(node) || tokens_are_stale(node_tokens(node)))
+                continue;
+            assert_int_equal(state_at(net, i, id), state);
+            serving++;
+        }
+        net_run(net, 1);
+    }
+}
+
+TEST(test_restarted_peers_fetch_the_tokens_from_one_that_has_kept_running)
+{
+    struct net *net = net_formed(5, 3);
+    uint64_t id;
+
+    net_kill(net, 4);
+    id = add(net, 0, 0);
+    expect_at_start(net, 4, 5, id, 'l');
+    net_run(net, 3000);
+    net_kill(net, 3);
+    net_kill(net, 4);
+    assert_int_equal(revoke(net, 0, id), STATUS_OK);
+    expect_at_start(net, 3, 5, id, 'r');
+    net_run(net, 3000);
+    net_kill(net, 4);
+    cut_off(net, 4, true);
+    expect_at_start(net, 4, 5, id, 'r'); /* nobody answers */
+    net_delete(net);
+}
+
+TEST(test_tokens_are_required_until_they_are_released)
+{
+    struct op release = {.kind = OP_TOKENS, .tokens.step = TOKENS_RELEASE};
+    struct net *net = net_formed(3, 3);
+    uint64_t id = add(net, 0, 0);
+
+    assert_int_equal(revoke(net, 0, id), STATUS_OK);
+    for (unsigned is_released = 0; is_released < 2; is_released++) {
+        assert_string_equal(confirm(net, 0), "");
+        net_run(net, 3000);
+        net_kill(net, 2);
+        cut_off(net, 2, true);
+        expect_at_start(net, 2, 3, id, 'r');
+        for (unsigned i = 0; i < 3; i++)
+            assert_int_equal(tokens_are_asked(node_tokens(net->peers[i].node)), !is_released);
+        cut_off(net, 2, false);
+        net_run(net, 30000);
+        assert_int_equal(net_do(net, 0, &release)->status, STATUS_OK);
+    }
+    (void)add(net, 1, 0);
+    assert_true(tokens_are_asked(node_tokens(net->peers[1].node)));
+    net_delete(net);
+}
+
 TEST(test_tokens_outlive_the_process)
 {
     struct net *net = net_formed(1, 3);
