@@ -24,6 +24,13 @@ function spoil(...fates) {
   };
 }
 
+async function makeSiblings(key, ...values) {
+  const url = `${peers[0]}/v1/kv/javascript/${key}`;
+  await fetch(url, { method: "PUT", body: "old" });
+  const headers = { "Gossamer-Context": (await fetch(url)).headers.get("Gossamer-Context") };
+  for (const body of values) await fetch(url, { method: "PUT", body, headers });
+}
+
 const tests = {
   async "a token leaves the machine in clear text only for http://"() {
     const ask = globalThis.fetch;
@@ -150,26 +157,43 @@ const tests = {
     await assert.rejects(store.items("raw/a").next(), refusal);
     await assert.rejects(store.change("raw/a", (old) => old), refusal);
     assert.deepEqual(await binary.get("raw/a"), bytes);
-    await binary.change("raw/a", () => binary.put("raw/a", bytes).then(() => "a sibling"));
+    await makeSiblings("raw/a", bytes, "a sibling");
     await assert.rejects(store.get("raw/a"), refusal);
   },
   async "a malformed token or CA is rejected at once, without showing it"() {
     assert.throws(() => new Store("javascript", { token: "gos_a\nb" }), { message: "the token must be a single line" });
     assert.throws(() => new Store("javascript", { ca: "/etc/ca.crt" }), /not its path/);
   },
-  async "changes that did not see each other are merged"() {
-    await store.put("list", "a");
-    await store.change("list", async () => {
-      await new Store("javascript", { peers, merge: union }).change("list", (now) => `${now},b`);
-      return "a,c";
-    });
-    assert.equal(await store.get("list"), "a,b,c");
-    await assert.rejects(new Store("javascript", { peers }).change("list", () => "lost"), { kind: "conflict" });
-    await store.change("list", (now) => `${now},d`);
-    assert.equal(await new Store("javascript", { peers }).get("list"), "a,b,c,d");
+  async "a change replaces the siblings that it has merged"() {
+    const plain = new Store("javascript", { peers });
+    await makeSiblings("list", "a,b", "a,c");
+    assert.equal(await plain.change("list", (now) => `${now},d`), "a,c,d");
+    await store.change("list", (now) => `${now},e`);
+    assert.equal(await plain.get("list"), "a,b,c,d,e");
   },
-  async "a change loses no write to a key that is new or strong"() {
-    const cases = [["javascript", [null]], ["strong", [null, "milk"]], ["strong", ["milk,tea", "milk"]]];
+  async "a change keeps the expiry and the headers, but no encoding that fetch has removed"() {
+    const url = `${peers[0]}/v1/kv/javascript/headers`;
+    const headers = { "Content-Type": "text/csv", "Content-Encoding": "gzip", "Gossamer-Meta-Owner": "ada" };
+    await fetch(`${url}?ttl=1h`, { method: "PUT", body: gzipSync("1"), headers });
+    const before = await fetch(url);
+    await store.change("headers", (now) => `${now},2`);
+    const after = await fetch(url);
+    assert.equal(await after.text(), "1,2");
+    for (const name of ["Gossamer-Expires", "Content-Type", "Gossamer-Meta-Owner"])
+      assert.equal(after.headers.get(name) ?? "absent", before.headers.get(name));
+  },
+  async "listings include CRDTs"() {
+    const members = Array.from({ length: 1500 }, (_, i) => `${1000 + i}`); // more than a page
+    const post = (key, body) => fetch(`${peers[0]}/v1/crdt/javascript/typed/${key}`, { method: "POST", body });
+    for (const add of [members.slice(0, 750), members.slice(750)])
+      await post("map", JSON.stringify({ map: { update: { f: { set: { add } } } } }));
+    await post("count", '{"counter":{"add":9007199254740993}}');
+    const found = [];
+    for await (const [, value] of store.items("typed/")) found.push(value);
+    assert.deepEqual(found, ["9007199254740993", JSON.stringify({ f: members })]);
+  },
+  async "a change loses no write to a key that is new or old"() {
+    const cases = ["javascript", "strong"].flatMap((name) => [[name, [null, "milk"]], [name, ["milk,tea", "milk"]]]);
     for (const [namespace, wanted] of cases) {
       const mine = new Store(namespace, { peers, merge: union });
       const seen = [];
@@ -182,15 +206,6 @@ const tests = {
     const hasty = new Store("strong", { peers, patience: 200 });
     const always = () => hasty.put("js/new", "theirs").then(() => "mine");
     await assert.rejects(hasty.change("js/new", always), { status: 412, outcome: "not-stored" });
-  },
-  async "equal concurrent changes conflict unless they change nothing"() {
-    const plain = new Store("javascript", { peers });
-    const merging = new Store("javascript", { peers, merge: (values) => values.join("+") });
-    const race = (update) => plain.change("equal", () => plain.change("equal", update)).then(() => merging.get("equal"));
-    await plain.put("equal", "a");
-    assert.equal(await race((old) => old), "a");
-    assert.equal(await race((old) => `${old}b`), "ab+ab");
-    await assert.rejects(plain.change("equal", () => "lost"), { status: 409 });
   },
   async "a buffer can be reused at once"() {
     const session = store.session();

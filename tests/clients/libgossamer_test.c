@@ -9,6 +9,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include <curl/curl.h>
+
 #include "gossamer.h"
 
 #undef NDEBUG
@@ -70,16 +72,6 @@ static bool becomes(void *context, const struct gossamer_bytes *now, struct goss
     return true;
 }
 
-static bool becomes_b_after_a(void *context, const struct gossamer_bytes *now,
-                              struct gossamer_bytes *made)
-{
-    char a[] = "a", b[] = "b";
-
-    assert(strcmp(now->data, "old") == 0);
-    assert(gossamer_change(context, "k", becomes, a) == GOSSAMER_OK);
-    return becomes(b, now, made);
-}
-
 static void test_values(struct gossamer *store)
 {
     static const char bytes[] = {0, '\n', (char)0xff, 0};
@@ -97,34 +89,62 @@ static void test_values(struct gossamer *store)
     assert(gossamer_delete(store, "z") == GOSSAMER_OK);
 }
 
-/* Returns "c" after the client `context` has changed the key to the same value. */
-static bool becomes_c_twice(void *context, const struct gossamer_bytes *now,
-                            struct gossamer_bytes *made)
+/* Sends a request about a key to the first peer, and returns a header of the response. */
+static const char *http(const char *key, const char *field, const char *body, const char *wanted)
 {
-    char c[] = "c";
+    static char found[2048];
+    char url[256];
+    CURL *curl = curl_easy_init();
+    struct curl_slist *fields = field ? curl_slist_append(NULL, field) : NULL;
+    struct curl_header *header;
 
-    assert(gossamer_change(context, "k", becomes, c) == GOSSAMER_OK);
-    return becomes(c, now, made);
+    snprintf(url, sizeof url, "%.*s/v1/kv/c/%s", (int)strcspn(all, ","), all, key);
+    curl_easy_setopt(curl, CURLOPT_URL, url);
+    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, fields);
+    curl_easy_setopt(curl, CURLOPT_NOBODY, (long)!body);
+    if (body) {
+        curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, "PUT");
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body);
+    }
+    assert(curl_easy_perform(curl) == CURLE_OK);
+    assert(curl_easy_header(curl, wanted, 0, CURLH_HEADER, -1, &header) == CURLHE_OK);
+    snprintf(found, sizeof found, "%s: %s", wanted, header->value);
+    curl_easy_cleanup(curl);
+    curl_slist_free_all(fields);
+    return found;
 }
 
 static void test_siblings(struct gossamer *store)
 {
-    struct gossamer *other = opened(all, joined, NULL), *plain = opened(all, NULL, NULL);
-    char c[] = "c";
+    struct gossamer *plain = opened(all, NULL, NULL);
+    char c[] = "c", *context = strdup(http("k", NULL, "old", "Gossamer-Context"));
 
-    assert(gossamer_put(store, "k", gossamer_text("old"), NULL) == GOSSAMER_OK);
-    assert(gossamer_change(store, "k", becomes_b_after_a, other) == GOSSAMER_OK);
-    assert(gossamer_change(plain, "k", becomes, c) == GOSSAMER_REFUSED);
+    (void)http("k", context, "a", "ETag");
+    (void)http("k", context, "b", "ETag");
     assert(holds(store, "k", "a+b"));
-    assert(gossamer_change(store, "k", becomes, c) == GOSSAMER_OK && holds(other, "k", "c"));
-    assert(gossamer_change(store, "k", becomes_c_twice, other) == GOSSAMER_OK);
-    assert(holds(store, "k", "c")); /* neither has changed anything */
-    assert(gossamer_put(store, "k", gossamer_text("old"), NULL) == GOSSAMER_OK);
-    assert(gossamer_change(store, "k", becomes_c_twice, other) == GOSSAMER_OK);
-    assert(holds(store, "k", "c+c"));
-    assert(gossamer_change(plain, "k", becomes, c) == GOSSAMER_REFUSED);
+    assert(gossamer_change(plain, "k", becomes, c) == GOSSAMER_OK && holds(store, "k", "a+c"));
+    assert(gossamer_change(store, "k", becomes, c) == GOSSAMER_OK && holds(store, "k", "c"));
+    free(context);
     gossamer_close(plain);
-    gossamer_close(other);
+}
+
+static void test_a_change_keeps_the_expiry_and_the_type(struct gossamer *store)
+{
+    char c[] = "c", *expiry;
+
+    (void)http("kept?ttl=1h", "Content-Type: text/csv", "a", "ETag");
+    expiry = strdup(http("kept", NULL, NULL, "Gossamer-Expires"));
+    assert(gossamer_change(store, "kept", becomes, c) == GOSSAMER_OK);
+    assert(strcmp(http("kept", NULL, NULL, "Gossamer-Expires"), expiry) == 0);
+    assert(strcmp(http("kept", NULL, NULL, "Content-Type"), "Content-Type: text/csv") == 0);
+    free(expiry);
+}
+
+static bool hears_three(void *context, const char *key, const struct gossamer_bytes *value)
+{
+    (void)context;
+    assert(strcmp(key, "hits") == 0 && strcmp(value->data, "3") == 0);
+    return false;
 }
 
 /* Adds a b; before the first time somebody else stores an a. */
@@ -141,14 +161,14 @@ static bool gains_b(void *context, const struct gossamer_bytes *now, struct goss
     return becomes(text, now, made);
 }
 
-static void test_no_write_is_lost(const char *space, const char *wanted)
+static void test_no_write_is_lost(const char *space)
 {
     struct gossamer_options options = {.peers = all, .merge = joined};
     struct gossamer *store = gossamer_open(space, &options);
     struct gossamer *other = gossamer_open(space, &options);
 
     assert(gossamer_change(store, "new", gains_b, &other) == GOSSAMER_OK);
-    assert(holds(store, "new", wanted));
+    assert(holds(store, "new", "ab"));
     gossamer_close(store);
 }
 
@@ -161,6 +181,7 @@ static void test_once(struct gossamer *store)
     assert(holds(store, "only", "1"));
     assert(gossamer_add(store, "hits", 5, NULL) == GOSSAMER_OK);
     assert(gossamer_add(store, "hits", -2, &sum) == GOSSAMER_OK && sum == 3);
+    assert(gossamer_watch(store, "hits", hears_three, NULL) == GOSSAMER_OK);
     assert(gossamer_put(store, "hits", gossamer_text("x"), NULL) == GOSSAMER_REFUSED);
     assert(strstr(gossamer_error(store), "counter"));
 }
@@ -515,12 +536,13 @@ int main(int count, char **peers)
     test_a_deadline_is_in_the_time_of_the_peer();
     test_a_forked_process_opens_its_own_connection();
     test_a_write_returns_after_the_deadline_of_its_broken_attempt();
-    test_no_write_is_lost("c", "a+b");
-    test_no_write_is_lost("strong", "ab");
-    test_no_write_is_lost("strong", "ab");
+    test_no_write_is_lost("c");
+    test_no_write_is_lost("strong");
+    test_no_write_is_lost("strong");
     store = opened(all, joined, NULL);
     test_values(store);
     test_siblings(store);
+    test_a_change_keeps_the_expiry_and_the_type(store);
     test_once(store);
     test_peers(peers[2]);
     test_addresses(peers[1]);

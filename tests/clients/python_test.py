@@ -44,6 +44,21 @@ def spoiled(*fates: str) -> contextlib.AbstractContextManager[object]:
     return mock.patch.object(http.client.HTTPConnection, "getresponse", getresponse)
 
 
+def http_request(method: str, path: str, body: bytes | None = None,
+                 **fields: str) -> http.client.HTTPMessage:
+    headers = {name.replace("_", "-"): value for name, value in fields.items()}
+    with urllib.request.urlopen(urllib.request.Request(PEERS[0] + path, body, headers,
+                                                       method=method)) as answer:
+        return answer.headers
+
+
+def make_siblings(key: str, *values: bytes) -> None:
+    Store("python", PEERS).put(key, "old")
+    context = http_request("GET", f"/v1/kv/python/{key}")["Gossamer-Context"]
+    for value in values:
+        http_request("PUT", f"/v1/kv/python/{key}", value, Gossamer_Context=context)
+
+
 class ClientTest(unittest.TestCase):
     def setUp(self) -> None:
         self.store = Store("python", PEERS, merge=union)
@@ -57,37 +72,43 @@ class ClientTest(unittest.TestCase):
             self.assertIsNone(self.store.get(key))
             self.store.delete(key)
 
-    def test_changes_that_did_not_see_each_other_are_merged(self) -> None:
-        self.store.put("list", "a")
-        other = Store("python", PEERS[1:], merge=union)
-
-        def meanwhile(now: object) -> bytes:
-            other.change("list", lambda value: (value or b"") + b",b")
-            self.assertEqual(now, b"a")
-            return b"a,c"
-
-        self.store.change("list", meanwhile)
-        with self.assertRaisesRegex(Error, "no `merge` is set"):
-            Store("python", PEERS).change("list", lambda _: b"lost")
-        self.assertEqual(self.store.get("list"), b"a,b,c")
-        self.assertEqual(dict(self.store.items("list")), {"list": b"a,b,c"})
-        self.store.change("list", lambda value: (value or b"") + b",d")
-        self.assertEqual(Store("python", PEERS).get("list"), b"a,b,c,d")
-
-    def test_equal_concurrent_changes_conflict_unless_they_change_nothing(self):
+    def test_a_change_replaces_the_siblings_that_it_has_merged(self) -> None:
+        make_siblings("list", b"a,b", b"a,c")
         plain = Store("python", PEERS)
+        self.assertEqual(plain.change("list", lambda value: (value or b"") + b",d"), b"a,c,d")
+        self.assertEqual(dict(self.store.items("list")), {"list": b"a,b,c,d"})
+        self.store.change("list", lambda value: (value or b"") + b",e")
+        self.assertEqual(plain.get("list"), b"a,b,c,d,e")
+        self.assertIsNone(http_request("GET", "/v1/kv/python/list")["Gossamer-Siblings"])
 
-        def race(update):
-            plain.change("equal", lambda _: plain.change("equal", update))
-            return Store("python", PEERS, merge=b"+".join).get("equal")
+    def test_a_change_keeps_the_expiry_and_the_headers(self) -> None:
+        for namespace in ("python", "strong"):
+            path, store = f"/v1/kv/{namespace}/python/kept", Store(namespace, PEERS)
+            http_request("PUT", path + "?ttl=1h", b"1", Content_Type="text/csv",
+                         Cache_Control="max-age=5", Gossamer_Meta_Owner="ada")
+            before = http_request("GET", path)
+            store.change("python/kept", lambda _: "2")
+            after = http_request("GET", path)
+            for name in ("Gossamer-Expires", "Content-Type", "Cache-Control", "Gossamer-Meta-Owner"):
+                self.assertEqual((name, after[name] or "absent"), (name, before[name]))
+            store.change("python/kept", lambda _: "3", ttl="none")
+            self.assertIsNone(http_request("GET", path)["Gossamer-Expires"])
 
-        plain.put("equal", "a")
-        self.assertEqual(race(lambda old: old), b"a")
-        self.assertEqual(race(lambda old: old + b"b"), b"ab+ab")
-        with self.assertRaisesRegex(Error, "no `merge` is set"):
-            plain.change("equal", lambda _: b"lost")
+    def test_listings_and_watches_include_crdts(self) -> None:
+        members = [f"{number:04}" for number in range(1500)]  # more than a page
+        for part in (members[:750], members[750:]):
+            update = {"map": {"update": {"f": {"set": {"add": part}}}}}
+            http_request("POST", "/v1/crdt/python/typed/map", json.dumps(update).encode())
+        self.store.add("typed/count", 3)
+        found = {key: json.loads(value) for key, value in self.store.items("typed/")}
+        self.assertEqual(found, {"typed/count": 3, "typed/map": {"f": members}})
+        changes = self.store.watch("typed/count")
+        self.assertEqual(next(changes), ("typed/count", b"3"))
+        self.store.add("typed/count")
+        while (change := next(changes)) != ("typed/count", b"4"):
+            self.assertEqual(change, ("typed/count", b"3"))
 
-    def test_a_change_loses_no_write_to_a_key_that_is_new_or_strong(self) -> None:
+    def test_a_change_loses_no_write_to_a_key_that_is_new_or_old(self) -> None:
         def check(namespace: str, key: str, wanted: list[bytes | None]) -> None:
             store, seen = Store(namespace, PEERS, merge=union), []
 
@@ -100,7 +121,8 @@ class ClientTest(unittest.TestCase):
             store.change(key, meanwhile)
             self.assertEqual((store.get(key), seen), (b"milk,tea", wanted))
 
-        check("python", "new", [None])
+        check("python", "new", [None, b"milk"])
+        check("python", "new", [b"milk,tea", b"milk"])
         check("strong", "python/new", [None, b"milk"])
         check("strong", "python/new", [b"milk,tea", b"milk"])
         self.store = Store("strong", PEERS, patience=0.2)
@@ -154,13 +176,10 @@ class ClientTest(unittest.TestCase):
 
     def test_a_deleted_sibling_is_no_value(self) -> None:
         self.store.put("gone", "a")
-
-        def meanwhile(_: object) -> bytes:
-            Store("python", PEERS).delete("gone")
-            return b"b"
-
-        self.store.change("gone", meanwhile)
-        self.assertEqual(self.store.get("gone"), b"b")
+        context = http_request("GET", "/v1/kv/python/gone")["Gossamer-Context"]
+        self.store.delete("gone")
+        http_request("PUT", "/v1/kv/python/gone", b"b", Gossamer_Context=context)
+        self.assertEqual(self.store.change("gone", lambda now: now or b""), b"b")
 
     def test_create_stores_once(self) -> None:
         self.assertTrue(self.store.create("only", "1"))

@@ -40,6 +40,12 @@ sql-random: all ## compare random SQL at five peers with SQLite; STATEMENTS=N SE
 sql-random-long: all ## the same with 50,000 statements
 	@BUILD=$(BUILD) STATEMENTS=50000 python3 -B tests/clients/sql_random.py
 
+CHECK_STEPS += races
+
+.PHONY: races
+races: all ## conditional writes through three peers that are killed; RACES=10000 runs more
+	@BUILD=$(BUILD) python3 -B tests/clients/races.py
+
 CHECK_STEPS += sites
 
 .PHONY: sites

@@ -162,6 +162,9 @@ struct curl_slist *ask_fields(const struct gossamer *store, const struct ask *as
 
     fields = ask_field(fields, "Gossamer-Session", store->session);
     fields = ask_field(fields, "Gossamer-Context", ask->context);
+    fields = ask_field(fields, "If-Match", ask->etag);
+    if (ask->etag) /* libcurl's default would replace the stored type */
+        fields = curl_slist_append(fields, "Content-Type:");
     fields = ask_field(fields, "If-None-Match", ask->is_first ? "*" : NULL);
     return ask_field(fields, "Expect", " "); /* no pause before a large body */
 }
@@ -216,7 +219,6 @@ static void ask_peer(struct gossamer *store, const struct ask *ask, const char *
     snprintf(deadline, sizeof deadline, "%" PRId64,
              ask_clock_ms(CLOCK_REALTIME) + store->ahead_ms + LATE_MS + extra_ms);
     fields = ask_field(fields, "Gossamer-Deadline", ask->method ? deadline : NULL);
-    fields = ask_field(fields, "Gossamer-Meta-Change", ask->is_distinct ? once : NULL);
     curl_easy_reset(curl);
     if (ask_url(store, ask, url)) {
         curl_easy_setopt(curl, CURLOPT_URL, url);
@@ -251,6 +253,7 @@ static void ask_peer(struct gossamer *store, const struct ask *ask, const char *
         (date = curl_getdate(found->value, NULL)) > 0)
         store->ahead_ms = (int64_t)date * 1000 - ask_clock_ms(CLOCK_REALTIME);
     ask_keep(curl, "Gossamer-Context", answer->context);
+    ask_keep(curl, "ETag", answer->etag);
     answer->is_strong =
         curl_easy_header(curl, "Gossamer-Revision", 0, CURLH_HEADER, -1, &found) == CURLHE_OK;
     if (store->session[0])

@@ -31,8 +31,8 @@ struct ask {
     const char *query;  /* escaped, without the question mark */
     const char *ttl;
     const char *context; /* what a write replaces */
+    const char *etag;    /* for If-Match, with its quotes */
     bool is_once;        /* takes effect once, even in an eventual namespace */
-    bool is_distinct;    /* stays a sibling of a concurrent write, even of an equal one */
     bool is_first;       /* only if there is no value */
     struct gossamer_bytes body;
 };
@@ -40,7 +40,7 @@ struct ask {
 struct answer {
     long status; /* 0: nobody answered */
     struct gossamer_bytes body;
-    char context[ASK_FIELD_MAX];
+    char context[ASK_FIELD_MAX], etag[ASK_FIELD_MAX];
     bool is_strong;      /* the key has a revision */
     bool is_unmerged;    /* `body` is only the newest of several values */
     bool is_untrusted;   /* the peer's certificate failed verification */

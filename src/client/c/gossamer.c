@@ -119,8 +119,12 @@ static enum gossamer_outcome siblings_merge(struct gossamer *store, struct answe
     size_t room = json_array_size(json_object_get(document, "values"));
     struct gossamer_bytes *values = calloc(room + 1, sizeof *values), merged = {NULL, 0};
     unsigned count = values ? siblings_take(document, values) : 0;
-    bool is_made = values != NULL;
+    const char *etag = json_string_value(
+        json_object_get(json_array_get(json_object_get(document, "values"), 0), "etag"));
+    bool is_made = values && etag;
 
+    if (etag)
+        snprintf(answer->etag, sizeof answer->etag, "\"%s\"", etag);
     json_decref(document);
     gossamer_free(&answer->body);
     answer->is_unmerged = count > 1 && !store->options.merge;
@@ -193,38 +197,28 @@ enum gossamer_outcome gossamer_create(struct gossamer *store, const char *key,
                                             .is_first = true});
 }
 
-static bool bytes_are_equal(struct gossamer_bytes a, struct gossamer_bytes b)
-{
-    return a.data && b.data && a.size == b.size && memcmp(a.data, b.data, a.size) == 0;
-}
-
 /* Reads, changes and writes once. `is_late`: another write came first, so nothing was stored. */
 static enum gossamer_outcome store_change(struct gossamer *store, const char *key,
                                           gossamer_update *update, void *context, bool *is_late)
 {
     struct answer shown, answer = {0};
     enum gossamer_outcome outcome = store_read(store, key, &shown);
-    /* Older peers have no context for a key that is new. Where it may be strong, a write that is
-     * repeated must not take itself for another's. */
     struct ask ask = {.method = "PUT",
                       .key = key,
-                      .context = shown.context,
-                      .is_first = !shown.context[0],
-                      .is_once = outcome == GOSSAMER_MISSING || shown.is_strong};
+                      .query = "ttl=keep&headers=keep",
+                      .context =
+                          outcome == GOSSAMER_OK && !shown.is_unmerged ? shown.context : NULL,
+                      .etag = outcome == GOSSAMER_OK ? shown.etag : NULL,
+                      .is_first = outcome == GOSSAMER_MISSING,
+                      .is_once = true};
 
-    if (shown.is_unmerged) {
-        outcome = GOSSAMER_REFUSED;
-        snprintf(store->error, sizeof store->error,
-                 "the key has concurrent values, but no `merge` is set");
-    } else if (outcome == GOSSAMER_OK || outcome == GOSSAMER_MISSING) {
+    if (outcome == GOSSAMER_OK || outcome == GOSSAMER_MISSING) {
         outcome = GOSSAMER_REFUSED;
         snprintf(store->error, sizeof store->error, "the update function returned no new value");
-        if (update(context, &shown.body, &ask.body) && ask.body.data) {
-            ask.is_distinct = !shown.is_strong && !bytes_are_equal(shown.body, ask.body);
+        if (update(context, &shown.body, &ask.body) && ask.body.data)
             outcome = ask_peers(store, &ask, &answer);
-        }
     }
-    *is_late = ask.is_once && answer.status == 412;
+    *is_late = answer.status == 412;
     gossamer_free(&shown.body);
     gossamer_free(&answer.body);
     gossamer_free(&ask.body);

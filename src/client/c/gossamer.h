@@ -79,14 +79,14 @@ enum gossamer_outcome gossamer_get(struct gossamer *store, const char *key,
  * unless that is NULL. */
 enum gossamer_outcome gossamer_put(struct gossamer *store, const char *key,
                                    struct gossamer_bytes value, const char *ttl);
-/* gossamer_create stores a value if the key does not exist. Concurrent calls may both succeed,
- * except in a strong namespace. */
+/* gossamer_create stores a value if the key does not exist. Of concurrent calls, at most one
+ * does. */
 enum gossamer_outcome gossamer_create(struct gossamer *store, const char *key,
                                       struct gossamer_bytes value, const char *ttl);
-/* gossamer_change reads the value and stores the result of `update`. A concurrent write is kept as
- * a sibling, which `merge` combines on the next read. Without `merge`, a key that has siblings is
- * refused. In a strong namespace, `update` is instead called again; the result is GOSSAMER_REFUSED
- * if no attempt succeeds within `patience_ms`. */
+/* gossamer_change atomically replaces the value by the result of `update`. If another client
+ * changes the key first, `update` is called again; the result is GOSSAMER_REFUSED if no attempt
+ * succeeds within `patience_ms`. The key keeps its expiry and its stored headers. Of concurrent
+ * values, `update` receives what gossamer_get returns, and without `merge` the others stay. */
 enum gossamer_outcome gossamer_change(struct gossamer *store, const char *key,
                                       gossamer_update *update, void *context);
 /* gossamer_delete deletes a key. It is not an error if the key does not exist. */
@@ -96,8 +96,8 @@ enum gossamer_outcome gossamer_delete(struct gossamer *store, const char *key);
 enum gossamer_outcome gossamer_add(struct gossamer *store, const char *key, int64_t amount,
                                    int64_t *sum);
 /* gossamer_watch calls `hear` for each existing key with `prefix` and then for each change, until
- * `hear` returns false. After its first listing, it outlasts any outage. Keys that contain a zero
- * byte are skipped. */
+ * `hear` returns false. After its first listing, it outlasts any outage. The value of a CRDT is its
+ * JSON, such as 3 for a counter. Keys that contain a zero byte are skipped. */
 enum gossamer_outcome gossamer_watch(struct gossamer *store, const char *prefix,
                                      gossamer_hear *hear, void *context);
 

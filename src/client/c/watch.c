@@ -44,8 +44,59 @@ static void watch_tell_gone(struct watch *watch, const char *key)
         watch->is_over = !watch->hear(watch->context, key, &none);
 }
 
-/* Reports a key and its value. A key without a plain value, such as a large file, counts as absent.
- */
+/* Adds a page of a set or map to the earlier ones. Returns a new reference. */
+static json_t *watch_join(json_t *earlier, json_t *page)
+{
+    const char *name;
+    json_t *part;
+
+    if (json_is_object(earlier) && json_is_object(page)) {
+        json_object_foreach (page, name, part)
+            json_object_set_new(earlier, name, watch_join(json_object_get(earlier, name), part));
+        return json_incref(earlier);
+    }
+    return json_incref(json_array_extend(earlier, page) == 0 ? earlier : page);
+}
+
+/* Reads all pages of a CRDT, and returns its value as JSON. No data: it is gone, or has failed. */
+static struct gossamer_bytes watch_read_crdt(struct watch *watch, const char *key)
+{
+    char query[ASK_URL_MAX / 2] = "";
+    struct ask ask = {.room = "crdt", .key = key, .query = query};
+    json_auto_t *value = NULL;
+    char *text;
+
+    do {
+        struct answer answer;
+        enum gossamer_outcome outcome = ask_peers(watch->store, &ask, &answer);
+        json_auto_t *page =
+            outcome == GOSSAMER_OK ? json_loads(answer.body.data, JSON_ALLOW_NUL, NULL) : NULL;
+        json_auto_t *earlier = value;
+        const char *next = json_string_value(json_object_get(page, "next"));
+
+        gossamer_free(&answer.body);
+        value =
+            watch_join(earlier, json_object_get(page, answer.status == 300 ? "parts" : "value"));
+        snprintf(query, sizeof query, "%s%s", next ? "next=" : "", next ? next : "");
+        if (outcome == GOSSAMER_SILENT)
+            watch->outcome = outcome;
+    } while (query[0]);
+    text = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY);
+    return (struct gossamer_bytes){text, text ? strlen(text) : 0};
+}
+
+static bool watch_is_crdt(const char *type)
+{
+    static const char *const types[] = {"counter", "flag", "register", "mvregister",
+                                        "set",     "map",  "hll"};
+
+    for (size_t i = 0; type && i < sizeof types / sizeof types[0]; i++)
+        if (strcmp(type, types[i]) == 0)
+            return true;
+    return false;
+}
+
+/* Reports a key and its value. Anything but a plain value or a CRDT counts as absent. */
 static void watch_tell(struct watch *watch, const char *key, const json_t *item, bool is_single)
 {
     const char *type = json_string_value(json_object_get(item, "type"));
@@ -54,15 +105,17 @@ static void watch_tell(struct watch *watch, const char *key, const json_t *item,
     const char *base64 = json_string_value(json_object_get(item, "data_b64"));
     struct gossamer_bytes value = {NULL, 0};
 
-    if (!type || strcmp(type, "value") != 0 ||
-        (media && strcmp(media, "application/vnd.gossamer.manifest") == 0)) {
+    if (watch_is_crdt(type)) {
+        value = watch_read_crdt(watch, key);
+    } else if (!type || strcmp(type, "value") != 0 ||
+               (media && strcmp(media, "application/vnd.gossamer.manifest") == 0)) {
         watch_tell_gone(watch, key);
-        return;
+    } else {
+        if (is_single)
+            value = ask_value(json_string_value(data), json_string_length(data), base64);
+        if (!value.data && gossamer_get(watch->store, key, &value) == GOSSAMER_SILENT)
+            watch->outcome = GOSSAMER_SILENT;
     }
-    if (is_single)
-        value = ask_value(json_string_value(data), json_string_length(data), base64);
-    if (!value.data && gossamer_get(watch->store, key, &value) == GOSSAMER_SILENT)
-        watch->outcome = GOSSAMER_SILENT;
     if (value.data) {
         json_object_set_new_nocheck(watch->known, key, json_true());
         watch->is_over = !watch->hear(watch->context, key, &value);

@@ -62,15 +62,12 @@ export class Store<Binary extends boolean = false> {
   get(key: string): Promise<Value<Binary> | null>;
   /** Stores a value, replacing any existing one. */
   put(key: string, value: Storable, options?: WriteOptions): Promise<void>;
-  /**
-   * Stores a value if the key does not exist, and returns whether it did. Concurrent calls may both succeed, except
-   * in a strong namespace.
-   */
+  /** Stores a value if the key does not exist, and returns whether it did. Of concurrent calls, at most one does. */
   create(key: string, value: Storable, options?: WriteOptions): Promise<boolean>;
   /**
-   * Reads the value, stores update(value) and returns the new value. A concurrent write is kept as a sibling, which
-   * `merge` combines on the next read. Without `merge`, a key that has siblings throws GossamerError. In a strong
-   * namespace, `update` is instead called again with the concurrent value.
+   * Atomically replaces the value by update(value), and returns the new value. If another client changes the key first,
+   * `update` is called again. The key keeps its stored headers, and its expiry unless `ttl` is given ("none" removes
+   * it). Of concurrent values, `update` receives what get() returns, and without `merge` the others stay.
    */
   change<New extends Storable>(
     key: string,
@@ -82,7 +79,7 @@ export class Store<Binary extends boolean = false> {
   /** Adds to a counter exactly once, and returns the value that this addition produced. The default amount is 1.
    * Throws a RangeError after adding if the value exceeds 2^53. */
   add(key: string, amount?: number): Promise<number>;
-  /** Yields [key, value] for each key with `prefix`, in order. CRDTs are skipped. */
+  /** Yields [key, value] for each key with `prefix`, in order. The value of a CRDT is its JSON. */
   items(prefix?: string): AsyncGenerator<[string, Value<Binary>], void>;
   /**
    * Yields [key, value] for each existing key with `prefix` and then for each change, until `signal` is aborted. The

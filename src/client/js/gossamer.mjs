@@ -22,8 +22,8 @@ const IN_FLIGHT_MAX = 64; // each request needs a connection, and opening hundre
 const NAMESPACE = Symbol(); // in place of a key
 const AGAIN = new Set([408, 429, 500, 502, 503, 504]);
 const UNTRUSTED = /CERT|UNABLE_TO_VERIFY/; // Node's codes for a certificate that failed verification
-const CHANGE_ID = "Gossamer-Meta-Change"; // keeps equal results of concurrent changes apart
-const UNMERGED = { type: "conflict", detail: "the key has concurrent values, but no `merge` is set" };
+const CRDTS = ["counter", "flag", "register", "mvregister", "set", "map", "hll"];
+const ZSTD_MAGIC = "40,181,47,253"; // only some runtimes decompress that format
 const OVERTAKEN = { type: "precondition-failed", detail: "every attempt lost to a concurrent write" };
 
 const onceIfStrong = () => ({ "Gossamer-Strong-Idempotency-Key": number() });
@@ -87,16 +87,11 @@ export class Store {
   async change(key, update, { ttl } = {}) {
     const end = Date.now() + this.patience;
     for (let pause = PAUSE_MS; ; pause = await relax(pause)) {
-      const { value, headers } = await this.#read(key, true);
+      const { value, fields } = await this.#read(key);
       const body = stored(await update(value));
-      const context = headers.get("Gossamer-Context"); // older peers have none for a key that is new
-      const fields = context ? { "Gossamer-Context": context } : { "If-None-Match": "*" };
-      // Where it may be strong, a write that is repeated must not take itself for another's.
-      const isOnce = value === null || headers.has("Gossamer-Revision");
-      if (isOnce) fields["Idempotency-Key"] = number();
-      const isSame = typeof body === "string" && body === value; // bytes may have been changed in place
-      if (!isSame && !headers.has("Gossamer-Revision")) fields[CHANGE_ID] = number();
-      const answer = await this.#ask("PUT", this.#path(key, { ttl }), { body, fields, also: isOnce ? [412] : [] });
+      fields["Idempotency-Key"] = number();
+      const path = this.#path(key, { ttl: ttl || "keep", headers: "keep" });
+      const answer = await this.#ask("PUT", path, { body: value === null ? body : untyped(body), fields, also: [412] });
       if (answer.status !== 412) return body;
       if (Date.now() + pause > end) throw new GossamerError(412, OVERTAKEN);
     }
@@ -119,10 +114,8 @@ export class Store {
     for (let next = ""; next !== null; ) {
       const page = await this.#page(prefix, { values: true, next });
       for (const item of page.items) {
-        if (!isPlain(item)) continue;
-        const key = keyOf(item);
-        const value = ((item.siblings ?? 1) === 1 ? this.#inline(key, item) : null) ?? (await this.get(key));
-        if (value !== null) yield [key, value];
+        const value = hasValue(item) ? await this.#listed(item) : null;
+        if (value !== null) yield [keyOf(item), value];
       }
       next = page.next;
     }
@@ -154,7 +147,7 @@ export class Store {
         for await (const { event, id, change } of this.#events(prefix, since, signal)) {
           since = id || since;
           // After a reset, changes may be missing; from here on the stream has all.
-          yield* event === "reset" ? this.#all(prefix, known) : this.#changed(event, change, known);
+          yield* event === "reset" ? this.#all(prefix, known) : this.#changed(change, known);
         }
       } catch (error) {
         const isRefused = error.status > 0 && error.status < 500 && !AGAIN.has(error.status);
@@ -166,13 +159,13 @@ export class Store {
   }
 
   /* Yields what an event of a watch changes, if anything. */
-  async *#changed(event, change, known) {
+  async *#changed(change, known) {
     const key = keyOf(change);
-    if (!isPlain(change)) {
+    if (!hasValue(change)) {
       if (known.delete(key)) yield [key, null];
       return;
     }
-    const value = (event === "put" ? this.#inline(key, change) : null) ?? (await this.get(key));
+    const value = await this.#listed(change);
     if (value === null) return;
     known.add(key);
     yield [key, value];
@@ -188,15 +181,46 @@ export class Store {
     return `/v1/${room}/${encodeURIComponent(this.namespace)}${place}${asked ? `?${asked}` : ""}`;
   }
 
-  /* The merged value, and the fields that it came with. */
-  async #read(key, mustMerge = false) {
+  /* Returns the merged value, and the headers of a write that replaces exactly that. */
+  async #read(key) {
     const path = this.#path(key, { siblings: "all" });
     const { status, headers, bytes } = await this.#ask("GET", path, { also: [300, 404] });
-    if (status === 404) return { value: null, headers };
-    if (status !== 300) return { value: this.#value(key, bytes), headers };
-    const values = JSON.parse(text(bytes)).values.map((one) => this.#data(key, one)).filter((one) => one !== null);
-    if (mustMerge && !this.merge && values.length > 1) throw new GossamerError(409, UNMERGED);
-    return { value: values.length > 1 && this.merge ? this.merge(values) : values[0] ?? null, headers };
+    if (status === 404) return { value: null, fields: { "If-None-Match": "*" } };
+    const fields = { "If-Match": headers.get("ETag"), "Gossamer-Context": headers.get("Gossamer-Context") };
+    if (status !== 300) {
+      // fetch has decompressed the value. The entity tag shows whether it was only sent compressed.
+      const coding = headers.get("Content-Encoding");
+      const isDecoded = coding === "zstd" ? bytes.slice(0, 4).join() !== ZSTD_MAGIC : /gzip|deflate|br/.test(coding);
+      if (isDecoded && !/^"[^"]{11}-(gzip|zstd)"$/.test(fields["If-Match"])) fields["Content-Encoding"] = "identity";
+      return { value: this.#value(key, bytes), fields };
+    }
+    const { values } = JSON.parse(text(bytes)); // the newest is first
+    const live = values.map((one) => this.#data(key, one)).filter((one) => one !== null);
+    fields["If-Match"] = `"${values[0].etag}"`;
+    if (live.length > 1 && !this.merge) delete fields["Gossamer-Context"];
+    return { value: live.length > 1 && this.merge ? this.merge(live) : live[0], fields };
+  }
+
+  /* Returns the value of a key in a listing or an event, or null if it is gone. */
+  async #listed(item) {
+    const key = keyOf(item);
+    if (CRDTS.includes(item.type)) return this.#crdt(key);
+    return ((item.siblings ?? 1) === 1 ? this.#inline(key, item) : null) ?? this.get(key);
+  }
+
+  /* Reads all pages of a CRDT, and returns its value as JSON. */
+  async #crdt(key) {
+    // A counter may exceed 2^53, so integers pass through JSON.parse as marked strings.
+    const mark = number();
+    const marked = (token) => (token[0] === '"' ? token : `"${mark}${token}"`);
+    for (let value, next = ""; ; ) {
+      const { status, bytes } = await this.#ask("GET", this.#path(key, { next }, "crdt"), { also: [300, 404, 409] });
+      if (status > 300) return this.get(key); // it was deleted or replaced meanwhile
+      const page = JSON.parse(text(bytes).replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d+/g, marked));
+      value = joined(value, page.parts ?? page.value);
+      next = page.next;
+      if (!next) return this.#data(key, { data: JSON.stringify(value).replace(RegExp(`"${mark}(-?\\d+)"`, "g"), "$1") });
+    }
   }
 
   async #page(prefix, query) {
@@ -371,8 +395,22 @@ function keyOf({ key, key_b64: code }) {
 }
 
 /* Whether a listed or changed key has a value that get() returns. */
-const isPlain = (item) =>
-  item.type === "value" && item.content_type !== "application/vnd.gossamer.manifest" && !keyOf(item).startsWith("\0files/");
+/* Returns whether a listed or changed key is a plain value or a CRDT. */
+const hasValue = (item) =>
+  ["value", ...CRDTS].includes(item.type) &&
+  item.content_type !== "application/vnd.gossamer.manifest" &&
+  !keyOf(item).startsWith("\0files/");
+
+/* Adds a page of a set or map to the earlier ones. */
+function joined(earlier, page) {
+  if (Array.isArray(earlier) && Array.isArray(page)) return earlier.concat(page);
+  if (!(earlier instanceof Object && page instanceof Object)) return page;
+  const own = (name) => (Object.hasOwn(earlier, name) ? earlier[name] : undefined);
+  return { ...earlier, ...Object.fromEntries(Object.entries(page).map(([name, part]) => [name, joined(own(name), part)])) };
+}
+
+/* fetch would send a string as text/plain, which would replace the stored content type. */
+const untyped = (body) => (typeof body === "object" ? body : new TextEncoder().encode(body));
 
 const escaped = (part) =>
   part.replace(/([\udc80-\udcff])|./gsu, (c, byte) =>

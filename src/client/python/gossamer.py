@@ -50,9 +50,8 @@ QUIET_S = 25.0  # a live watch sends a heartbeat every 10 seconds
 AGAIN = (408, 429, 500, 502, 503, 504)
 MISSING = b"/problems/not-found"  # a 404 without this comes from another server or port
 ONCE_IF_STRONG = "Gossamer-Strong-Idempotency-Key"
-CHANGE_ID = "Gossamer-Meta-Change"  # keeps equal results of concurrent changes apart
+CRDTS = ("counter", "flag", "register", "mvregister", "set", "map", "hll")
 OVERTAKEN = b'{"type": "precondition-failed", "detail": "every attempt lost to a concurrent write"}'
-UNMERGED = b'{"type": "conflict", "detail": "the key has concurrent values, but no `merge` is set"}'
 
 
 class Error(OSError):
@@ -174,33 +173,26 @@ class Store:
         self._write("PUT", self._path(key, ttl=ttl), value, {ONCE_IF_STRONG: str(uuid.uuid4())})
 
     def create(self, key: str, value: str | bytes, ttl: str = "") -> bool:
-        """Stores a value if the key does not exist, and returns whether it did. Concurrent calls
-        may both succeed, except in a strong namespace."""
+        """Stores a value if the key does not exist, and returns whether it did. Of concurrent
+        calls, at most one does."""
         fields = {"If-None-Match": "*", "Idempotency-Key": str(uuid.uuid4())}
         return self._write("PUT", self._path(key, ttl=ttl), value, fields, (412,))[0] != 412
 
     def change(self, key: str, update: Callable[[bytes | None], str | bytes],
                ttl: str = "") -> bytes:
-        """Reads the value, stores update(value) and returns the new value.
+        """Atomically replaces the value by update(value), and returns the new value.
 
-        A concurrent write is kept as a sibling, which `merge` combines on the next read. Without
-        `merge`, a key that has siblings raises Error. In a strong namespace, `update` is instead
-        called again with the concurrent value.
+        If another client changes the key first, `update` is called again. The key keeps its stored
+        headers, and its expiry unless `ttl` is given ("none" removes it). Of concurrent values,
+        `update` receives what get() returns, and without `merge` the others stay.
         """
         end, pause = time.monotonic() + self.patience, PAUSE_S
         while True:
-            value, shown = self._read(key, must_merge=True)
+            value, fields = self._read(key)
             made = _bytes(update(value))
-            context = shown["Gossamer-Context"]  # older peers have none for a key that is new
-            fields = {"Gossamer-Context": context} if context else {"If-None-Match": "*"}
-            # Where it may be strong, a write that is repeated must not take itself for another's.
-            is_once = value is None or "Gossamer-Revision" in shown
-            if is_once:
-                fields["Idempotency-Key"] = str(uuid.uuid4())
-            if made != value and "Gossamer-Revision" not in shown:
-                fields[CHANGE_ID] = uuid.uuid4().hex
-            path = self._path(key, ttl=ttl)
-            if self._write("PUT", path, made, fields, (412,) if is_once else ())[0] != 412:
+            fields["Idempotency-Key"] = str(uuid.uuid4())
+            path = self._path(key, ttl=ttl or "keep", headers="keep")
+            if self._write("PUT", path, made, fields, (412,))[0] != 412:
                 return made
             if time.monotonic() + pause > end:
                 raise Error(412, OVERTAKEN)
@@ -218,20 +210,16 @@ class Store:
         return int(json.loads(reply)["value"])
 
     def items(self, prefix: str = "") -> Iterator[tuple[str, bytes]]:
-        """Yields (key, value) for each key with `prefix`, in order. CRDTs, Redis collections and
-        large files are skipped."""
+        """Yields (key, value) for each key with `prefix`, in order. The value of a CRDT is its
+        JSON, such as b"3" for a counter. Redis collections, tables and large files are skipped."""
         following = ""
         while True:
             path = self._path(prefix=prefix, values="true", next=following)
             page = json.loads(self._ask("GET", path)[2])
             for item in page["items"]:
-                if not _is_plain(item):
-                    continue
-                key = _key(item)
-                value = _data(item) if item.get("siblings", 1) == 1 else None
-                value = self.get(key) if value is None else value
+                value = self._listed(item) if _has_value(item) else None
                 if value is not None:
-                    yield key, value
+                    yield _key(item), value
             following = page["next"]
             if not following:
                 return
@@ -254,7 +242,7 @@ class Store:
                     if event == "reset":  # changes may be missing; from here on the stream has all
                         yield from self._all(prefix, known)
                     else:
-                        yield from self._changed(event, change, known)
+                        yield from self._changed(change, known)
             except Error as error:
                 if 0 < error.status < 500 and error.status not in AGAIN:
                     raise
@@ -381,19 +369,43 @@ class Store:
         asked = urllib.parse.urlencode({name: text for name, text in query.items() if text})
         return path + ("?" + asked if asked else "")
 
-    def _read(self, key: str,
-              must_merge: bool = False) -> tuple[bytes | None, http.client.HTTPMessage]:
-        """The merged value, and the fields that it came with."""
-        status, fields, body = self._ask("GET", self._path(key, siblings="all"), none=(300, 404))
-        if status != 300:
-            return (body if status == 200 else None), fields
-        values = [_data(value) for value in json.loads(body)["values"]]
-        live = [value for value in values if value is not None]
+    def _read(self, key: str) -> tuple[bytes | None, dict[str, str]]:
+        """Returns the merged value, and the headers of a write that replaces exactly that."""
+        status, shown, body = self._ask("GET", self._path(key, siblings="all"), none=(300, 404))
+        if status == 404:
+            return None, {"If-None-Match": "*"}
+        fields = {"If-Match": shown["ETag"], "Gossamer-Context": shown["Gossamer-Context"]}
+        if status == 200:
+            return body, fields
+        values = json.loads(body)["values"]  # the newest is first
+        live = [data for data in map(_data, values) if data is not None]
+        fields["If-Match"] = '"' + values[0]["etag"] + '"'
         if len(live) > 1 and self.merge:
             return self.merge(live), fields
-        if len(live) > 1 and must_merge:
-            raise Error(409, UNMERGED)
-        return (live[0] if live else None), fields
+        if len(live) > 1:
+            del fields["Gossamer-Context"]
+        return live[0], fields
+
+    def _listed(self, item: dict[str, Any]) -> bytes | None:
+        """Returns the value of a key in a listing or an event, or None if it is gone."""
+        if item["type"] in CRDTS:
+            return self._crdt(_key(item))
+        value = _data(item) if item.get("siblings", 1) == 1 else None
+        return self.get(_key(item)) if value is None else value
+
+    def _crdt(self, key: str) -> bytes | None:
+        """Reads all pages of a CRDT, and returns its value as JSON."""
+        value, following = None, ""
+        while True:
+            path = self._path(key, room="crdt", next=following)
+            status, _, body = self._ask("GET", path, none=(300, 404, 409))
+            if status > 300:  # it was deleted or replaced meanwhile
+                return self.get(key)
+            page = json.loads(body)
+            value = _joined(value, page.get("value", page.get("parts")))
+            following = page.get("next")
+            if not following:
+                return json.dumps(value, separators=(",", ":"), ensure_ascii=False).encode()
 
     def _all(self, prefix: str, known: set[str]) -> Iterator[tuple[str, bytes | None]]:
         """Yields what there is, then what is gone of what was known."""
@@ -406,19 +418,16 @@ class Store:
             known.discard(key)
             yield key, None
 
-    def _changed(self, event: str, change: dict[str, str],
+    def _changed(self, change: dict[str, str],
                  known: set[str]) -> Iterator[tuple[str, bytes | None]]:
         """Yields what an event of a watch changes, if anything."""
         key = _key(change)
-        if not _is_plain(change) and key in known:
+        if not _has_value(change) and key in known:
             known.discard(key)
             yield key, None
-        elif _is_plain(change):
-            found = self.get(key) if event == "conflict" else _data(change)
-            found = self.get(key) if found is None else found
-            if found is not None:
-                known.add(key)
-                yield key, found
+        elif _has_value(change) and (found := self._listed(change)) is not None:
+            known.add(key)
+            yield key, found
 
     def _cursor(self, prefix: str) -> str:
         return str(json.loads(self._ask("GET", self._path(prefix=prefix, limit="1"))[2])["cursor"])
@@ -612,9 +621,17 @@ def _key(item: dict[str, str]) -> str:
     return base64.b64decode(code).decode(errors="surrogateescape") if code else item.get("key", "")
 
 
-def _is_plain(item: dict[str, str]) -> bool:
-    """Returns whether a listed or changed key has a value that get() returns."""
-    return (item.get("type") == "value" and not _key(item).startswith("\0files/")
+def _joined(earlier: Any, page: Any) -> Any:
+    """Adds a page of a set or map to the earlier ones."""
+    if isinstance(earlier, dict) and isinstance(page, dict):
+        earlier.update({name: _joined(earlier.get(name), part) for name, part in page.items()})
+        return earlier
+    return earlier + page if isinstance(earlier, list) and isinstance(page, list) else page
+
+
+def _has_value(item: dict[str, str]) -> bool:
+    """Returns whether a listed or changed key is a plain value or a CRDT."""
+    return (item.get("type") in ("value", *CRDTS) and not _key(item).startswith("\0files/")
             and item.get("content_type") != "application/vnd.gossamer.manifest")
 
 

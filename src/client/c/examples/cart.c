@@ -1,4 +1,4 @@
-/* A cart that merges: a phone and a laptop change it at the same moment, and nothing is lost.
+/* A shared cart: a phone and a laptop change it at the same moment, and nothing is lost.
  *
  *     cart http://n1:7480 http://n2:7480
  *
@@ -38,17 +38,14 @@ static unsigned *cart_at(struct cart *cart, const char *name)
     return &cart->articles[at].number;
 }
 
-/* Of each article the larger number: what was put in stays in. */
-static void cart_join(struct cart *cart, const struct gossamer_bytes *value)
+static void cart_read(struct cart *cart, const struct gossamer_bytes *value)
 {
     const char *line = value->data;
     char name[NAME_SIZE];
     unsigned number;
 
     while (line && sscanf(line, "%u %31s", &number, name) == 2) {
-        unsigned *here = cart_at(cart, name);
-
-        *here = number > *here ? number : *here;
+        *cart_at(cart, name) = number;
         line = strchr(line, '\n');
         line += line != NULL;
     }
@@ -65,18 +62,6 @@ static struct gossamer_bytes cart_text(const struct cart *cart)
     return gossamer_copy(text, size);
 }
 
-static bool merge(void *context, const struct gossamer_bytes *values, unsigned count,
-                  struct gossamer_bytes *made)
-{
-    struct cart cart = {0};
-
-    (void)context;
-    for (unsigned i = 0; i < count; i++)
-        cart_join(&cart, &values[i]);
-    *made = cart_text(&cart);
-    return made->data != NULL;
-}
-
 struct wish {
     const char *article;
     struct gossamer *laptop; /* if not NULL, it puts milk in meanwhile */
@@ -88,9 +73,11 @@ static bool put_in(void *context, const struct gossamer_bytes *now, struct gossa
     struct wish milk = {"milk", NULL};
     struct cart cart = {0};
 
-    if (wish->laptop && gossamer_change(wish->laptop, "ada", put_in, &milk) != GOSSAMER_OK)
+    /* The phone has read the cart, and not yet written it. So it will call this function again. */
+    if (wish->laptop && !strstr(now->data, "milk") &&
+        gossamer_change(wish->laptop, "ada", put_in, &milk) != GOSSAMER_OK)
         return false;
-    cart_join(&cart, now);
+    cart_read(&cart, now);
     ++*cart_at(&cart, wish->article);
     *made = cart_text(&cart);
     return made->data != NULL;
@@ -98,7 +85,7 @@ static bool put_in(void *context, const struct gossamer_bytes *now, struct gossa
 
 int main(int count, char **peers)
 {
-    struct gossamer_options options = {.peers = count > 1 ? peers[1] : NULL, .merge = merge};
+    struct gossamer_options options = {.peers = count > 1 ? peers[1] : NULL};
     struct gossamer *phone = gossamer_open("carts-c", &options), *laptop;
     struct gossamer_bytes cart;
     bool is_done;

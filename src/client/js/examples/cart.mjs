@@ -1,15 +1,7 @@
-/* A cart that merges: a phone and a laptop change it at the same moment, and nothing is lost.
+/* A shared cart: a phone and a laptop change it at the same moment, and nothing is lost.
  *
  *     node cart.mjs http://n1:7480 http://n2:7480 */
 import { Store } from "../gossamer.mjs";
-
-/* Of each article the larger number: what was put in stays in. */
-function merge(carts) {
-  const united = {};
-  for (const cart of carts.map((text) => JSON.parse(text)))
-    for (const [article, count] of Object.entries(cart)) united[article] = Math.max(count, united[article] ?? 0);
-  return JSON.stringify(united);
-}
 
 const putIn = (article) => (now) => {
   const cart = JSON.parse(now ?? "{}");
@@ -17,12 +9,13 @@ const putIn = (article) => (now) => {
 };
 
 const peers = process.argv.slice(2);
-const phone = new Store("carts-js", { peers: peers.slice(0, 1), merge });
-const laptop = new Store("carts-js", { peers: peers.slice(-1), merge });
+const phone = new Store("carts-js", { peers: peers.slice(0, 1) });
+const laptop = new Store("carts-js", { peers: peers.slice(-1) });
 await phone.delete("ada");
 await phone.change("ada", putIn("tea"));
 await phone.change("ada", async (now) => {
-  await laptop.change("ada", putIn("milk")); // the phone has read the cart, and not yet written it
+  // The phone has read the cart, and not yet written it. So it will call this function again.
+  if (!now.includes("milk")) await laptop.change("ada", putIn("milk"));
   return putIn("bread")(now);
 });
 const cart = JSON.parse(await laptop.get("ada"));
