@@ -186,12 +186,13 @@ export class Store {
     const path = this.#path(key, { siblings: "all" });
     const { status, headers, bytes } = await this.#ask("GET", path, { also: [300, 404] });
     if (status === 404) return { value: null, fields: { "If-None-Match": "*" } };
-    const fields = { "If-Match": headers.get("ETag"), "Gossamer-Context": headers.get("Gossamer-Context") };
+    const etag = headers.get("ETag")?.replace("W/", ""); // a proxy that compresses makes it weak
+    const fields = { "If-Match": etag, "Gossamer-Context": headers.get("Gossamer-Context") };
     if (status !== 300) {
       // fetch has decompressed the value. The entity tag shows whether it was only sent compressed.
       const coding = headers.get("Content-Encoding");
       const isDecoded = coding === "zstd" ? bytes.slice(0, 4).join() !== ZSTD_MAGIC : /gzip|deflate|br/.test(coding);
-      if (isDecoded && !/^"[^"]{11}-(gzip|zstd)"$/.test(fields["If-Match"])) fields["Content-Encoding"] = "identity";
+      if (isDecoded && !/^"[^"]{11}-(gzip|zstd)"$/.test(etag)) fields["Content-Encoding"] = "identity";
       return { value: this.#value(key, bytes), fields };
     }
     const { values } = JSON.parse(text(bytes)); // the newest is first
