@@ -109,9 +109,11 @@ void sim_check_write(struct sim *sim, const struct store_row *rows, uint32_t cou
             uint64_t value =
                 hash_sip64(sim->trace_key, object.values[v].body.data, object.values[v].body.size);
 
-            /* Versions of a key with one order stand under one actor, whatever the key. */
-            uint64_t actor =
-                object.values[v].actor == CRDT_ORDER_ACTOR ? key : object.values[v].actor;
+            /* Strong keys and conditional writes use one actor each, whatever the key. */
+            uint64_t actor = object.values[v].actor;
+
+            if (actor == CRDT_ORDER_ACTOR || actor == CRDT_BALLOT_ACTOR)
+                actor ^= key;
 
             /* All peers restore chunks, roll keys back and retain versions under the same actors.
              */

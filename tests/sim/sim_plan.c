@@ -14,7 +14,7 @@
 
 static const char *const plan_profiles[] = {"store", "membership", "rebalance", "routing"};
 
-extern const struct sim_profile SIM_CLOCKS;
+extern const struct sim_profile SIM_CONDITIONS, SIM_CLOCKS;
 extern const struct sim_profile SIM_FRONTEND, SIM_ROLLBACK, SIM_ALL, SIM_DIALOGS;
 extern const struct sim_profile SIM_RESIZE, SIM_REGAIN, SIM_LOCKS, SIM_EVICT, SIM_SCRIPTS, SIM_TORN;
 extern const struct sim_profile SIM_TRIPS, SIM_QUERY, SIM_FILES, SIM_SITES, SIM_AUDIT, SIM_HISTORY,
@@ -23,12 +23,12 @@ extern const struct sim_profile SIM_TRIPS, SIM_QUERY, SIM_FILES, SIM_SITES, SIM_
 
 /* The profiles that have hooks. */
 static const struct sim_profile *const plan_hooks[] = {
-    &SIM_FRONTEND,  &SIM_UPKEEP,    &SIM_FULL,     &SIM_REGIONS,   &SIM_BULK,      &SIM_RESIZE,
-    &SIM_REGAIN,    &SIM_TRIPS,     &SIM_QUERY,    &SIM_FILES,     &SIM_SITES,     &SIM_AUDIT,
-    &SIM_HISTORY,   &SIM_ROLLBACK,  &SIM_VERSIONS, &SIM_CERTS,     &SIM_LOCKS,     &SIM_EVICT,
-    &SIM_SCRIPTS,   &SIM_TRACKING,  &SIM_ALL,      &SIM_DIALOGS,   &SIM_CLOCKS,    &SIM_TORN,
-    &SIM_DISCOVERY, &SIM_SEQUENCER, &SIM_APPS,     &SIM_RETENTION, &SIM_FUNCTIONS, &SIM_FIELDS,
-    NULL,
+    &SIM_FRONTEND,   &SIM_UPKEEP,    &SIM_FULL,     &SIM_REGIONS,   &SIM_BULK,      &SIM_RESIZE,
+    &SIM_REGAIN,     &SIM_TRIPS,     &SIM_QUERY,    &SIM_FILES,     &SIM_SITES,     &SIM_AUDIT,
+    &SIM_HISTORY,    &SIM_ROLLBACK,  &SIM_VERSIONS, &SIM_CERTS,     &SIM_LOCKS,     &SIM_EVICT,
+    &SIM_SCRIPTS,    &SIM_TRACKING,  &SIM_ALL,      &SIM_DIALOGS,   &SIM_CLOCKS,    &SIM_TORN,
+    &SIM_DISCOVERY,  &SIM_SEQUENCER, &SIM_APPS,     &SIM_RETENTION, &SIM_FUNCTIONS, &SIM_FIELDS,
+    &SIM_CONDITIONS, NULL,
 };
 
 /* Half of the seeds have a fault, each with an intensity of its own. */

@@ -20,7 +20,7 @@ export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_leaks=1} UBSAN_OPTIONS=${UBSAN_OPTION
 mkdir -p "$log"
 passed=0 failed=0
 profiles="cells watch ttl spaces session move rows retry types gc churn forget rot mix hints replicas stop replay late keys sick slow relay hot sloppy quota evict day replace guests services strong early born upkeep full resize regain torn regions bulk clocks" # that seeds do not draw by themselves
-profiles+=" frontend tracking scripts locks query files sites rollback audit history versions certs dialogs discovery together apps retention functions fields"
+profiles+=" frontend tracking scripts locks query files sites rollback audit history versions certs dialogs discovery together apps retention functions fields conditions"
 sanitized=$([ -n "${BRIEF:-}" ] || echo "$profiles")
 
 # Adds the last line of a log to the sum and repeats what failed. No last line: the program died.
