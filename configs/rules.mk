@@ -8,8 +8,7 @@ TAR := gossamer-$(VERSION)-linux-$(ARCHITECTURE)
 MANUAL := $(addprefix $(BUILD)/share/,gossamer.1 gossamerd.8 $(foreach s,bash zsh fish,complete.$(s) daemon.$(s)))
 UNIT_DIR ?= $(PREFIX)/lib/systemd/system
 LIB_DIR ?= $(PREFIX)/lib
-UNITS := gossamerd.service gossamer-backup.service gossamer-backup.timer gossamer-backup-cron.service \
-	gossamer-backup-agent.service
+UNITS := gossamerd.service gossamer-backup-agent.service
 install deb tar $(MANUAL): export SOURCE_DATE_EPOCH = $(shell git log -1 --format=%ct 2>/dev/null || date +%s)
 # The packages that $(DEPS_BUILD) names, with commas.
 EMPTY :=

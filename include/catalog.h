@@ -19,13 +19,13 @@
 /* --- what a registration says; slices point into its record */
 
 enum check_kind { CHECK_TTL = 1, CHECK_TCP = 2, CHECK_HTTP = 3, CHECK_GRPC = 4 };
-/* The method by which peers that know no kind GRPC are told of it, as of a kind of HTTP. */
+/* A check of the kind GRPC is stored as one of the kind HTTP with this method. */
 #define CHECK_GRPC_METHOD "GRPC"
-/* As the first of a check's headers, this line makes it follow redirects. It is never sent, even by
- * older peers, because its name begins with "Sec-". */
+/* As the first of a check's headers, this line makes it follow redirects. It is never sent,
+ * because its name begins with "Sec-". */
 #define CHECK_FOLLOW_HEADER "Sec-Gossamer-Redirects: follow\r\n"
 /* As a line of a check's headers, this turns off the verification of certificates. It is never sent
- * either. An older peer that runs the check still verifies them. */
+ * either. */
 #define CHECK_INSECURE_HEADER "Sec-Gossamer-Verify: no\r\n"
 
 /* How good an instance is. Of several checks the least counts. */
@@ -121,9 +121,6 @@ struct route_backend {
 /* Bytes of all fields of a route. The rest of a record holds the service and the host. */
 #define ROUTE_FIELDS_MAX (SERVICE_RECORD_MAX - 512)
 
-/* A route whose options an older peer must not ignore is stored under this service name. The name
- * has no instances, so an older peer responds with 503. route_read returns the real service. */
-#define ROUTE_UPGRADE_SERVICE "_needs-a-newer-peer"
 /* The service of a route with `redirect`. It has no instances. */
 #define ROUTE_REDIRECT_SERVICE "_redirect"
 /* The service of a route to the peer's own S3 front end. It has no instances either. */
@@ -339,9 +336,9 @@ uint32_t catalog_routes(const struct catalog *catalog);
 const struct catalog_instance *catalog_route(const struct catalog *catalog, uint32_t index);
 
 /* A node record is a registration that describes a home instead of a service. Its checks count
- * towards the health of all instances of that home. It is not among the instances, except at older
- * peers. If it has an address, the home is an external node: a machine without a peer, whose checks
- * are never run and have the state with which they were registered. */
+ * towards the health of all instances of that home. It is not among the instances. If it has an
+ * address, the home is an external node: a machine without a peer, whose checks are never run and
+ * have the state with which they were registered. */
 #define CATALOG_NODE_ID " node"
 #define CATALOG_NODE_SERVICE "_node"
 /* catalog_nodes and catalog_node_at iterate over the node records. */

@@ -41,7 +41,7 @@ enum edit_kind {
 /* With EDIT_IF_REPLY: a status or a score matches `text` of any type that has the same value. */
 #define EDIT_BY_VALUE 16u
 /* With EDIT_CALL: `number` is the keyspace event (listen.h) to report in place of the command's
- * own. Older peers use it as a seed, so the command must not choose at random. */
+ * own. */
 #define EDIT_EVENT 32u
 #define EDIT_EXPIRY 64u     /* EDIT_META also sets the expiry to `number`; 0: none */
 #define EDIT_TOMBSTONE 128u /* EDIT_META of an absent key writes a tombstone with that metadata */

@@ -22,7 +22,6 @@ struct redis_edit {
     uint64_t wall_ms;
     struct date_clock *clock;        /* for TIME in scripts; NULL: it reports `wall_ms` */
     uint64_t default_expiry;         /* wall ms, for a new value without a time to live; 0: never */
-    bool may_expire_fields;          /* a hash may get its first field with an expiry */
     uint64_t seed;                   /* for random choices */
     struct key_events *events;       /* receives the keyspace events; may be NULL */
     bool *was_absent;                /* set if a command found no value; may be NULL */
@@ -49,7 +48,7 @@ struct redis_copy;
 /* redis_copy_new makes one from the payload of DUMP (empty: the key does not exist) and its expiry.
  * The other arguments are as in struct redis_edit. NULL: no memory, or an invalid payload. */
 struct redis_copy *redis_copy_new(struct slice dump, uint64_t expires, uint64_t wall_ms,
-                                  uint64_t default_expiry, bool may_expire_fields);
+                                  uint64_t default_expiry);
 /* redis_copy_run runs one EDIT_CALL step, and returns the reply and the work (script.h). The reply
  * is valid until the next step. False: it is too large. */
 bool redis_copy_run(struct redis_copy *copy, struct slice step, struct slice *reply,

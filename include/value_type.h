@@ -26,7 +26,6 @@ struct value_call {
     uint64_t wall_ms;
     struct date_clock *clock;  /* the time that commands report; NULL: they report `wall_ms` */
     uint64_t default_expiry;   /* wall ms, for a new value without a time to live; 0: never */
-    bool may_expire_parts;     /* no peer is too old for values with a `next_expiry` */
     uint64_t seed;             /* for random choices */
     struct key_events *events; /* receives the keyspace events of the change; may be NULL */
     bool *was_absent;          /* set if a command found no value; may be NULL */

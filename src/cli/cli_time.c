@@ -150,8 +150,7 @@ int cli_time_option(struct cli *cli)
     return code;
 }
 
-#define UNCONFIRMED "clock unconfirmed" /* version 0.2.0 has this, but no Gossamer-Clock */
-#define DATE_ERROR_MS 3000              /* rounding and latency explain a difference of this size */
+#define DATE_ERROR_MS 3000 /* rounding and latency explain a difference of this size */
 
 static int64_t cluster_ahead_ms;
 
@@ -170,7 +169,7 @@ bool cli_reply_time(const struct cli_reply *reply, uint64_t *ms)
 
 void cli_cluster_time_learn(const struct cli *cli)
 {
-    const struct cli_request request = {.method = "GET", .path = "/livez?verbose"};
+    const struct cli_request request = {.method = "GET", .path = "/livez"};
     struct cli_peer peers[CLI_ADDRESSES_MAX];
     unsigned count = cli_peers_parse(cli->addresses, peers);
     bool is_found = false;
@@ -180,9 +179,7 @@ void cli_cluster_time_learn(const struct cli *cli)
         uint64_t date_ms;
 
         is_found = cli_ask_at(cli, &request, &peers[i], &reply) == CURLE_OK &&
-                   reply.body.size > 0 &&
-                   !memmem(reply.body.data, reply.body.size, UNCONFIRMED, strlen(UNCONFIRMED)) &&
-                   cli_reply_time(&reply, &date_ms);
+                   reply.body.size > 0 && cli_reply_time(&reply, &date_ms);
         if (is_found)
             cluster_ahead_ms = (int64_t)(date_ms - time_local_ms());
     }

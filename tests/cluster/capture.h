@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #define CAPTURE_COUNT 32
-#define CAPTURE_SIZE_MAX 9000 /* the greatest mesh.datagram_max is 8900 */
+#define CAPTURE_SIZE_MAX 9000
 
 struct capture {
     unsigned count;

@@ -443,19 +443,12 @@ TEST_WITH(test_redis_copy_keeps_the_ttls_of_hash_fields, find_servers, NULL)
 {
     char line[200];
 
-    expect("for n in expiring kept; do "
-           "gossamer namespaces set $n conflict=strong placement=together || exit; done",
+    expect("gossamer namespaces set expiring conflict=strong placement=together && "
+           "gossamer namespaces set kept conflict=strong placement=spread",
            0, "");
     write_all(old, COMMANDS("SELECT expiring",
                             "EVAL for~i=1,900~do~redis.call('hset',KEYS[1],i,i)end 1 h",
                             "HEXPIRE h 600 FIELDS 2 1 900"));
-    snprintf(line, sizeof line,
-             "gossamer namespaces set apart conflict=strong placement=spread && "
-             "gossamer redis copy redis://127.0.0.1:%u/expiring redis://127.0.0.1:%u/apart",
-             copy_ports[0], copy_ports[1]);
-    expect(line, 8, "hash fields can expire only");
-    write_all(new, COMMANDS("SELECT apart"));
-    assert_string_equal(redis_ask(new, "EXISTS h"), ":0\r\n");
     write_all(new, COMMANDS("SELECT kept"));
     snprintf(line, sizeof line,
              "gossamer redis copy redis://127.0.0.1:%u/expiring redis://127.0.0.1:%u/kept",

@@ -258,8 +258,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct metrics metrics = {0};
     void *cache = NULL;
 
-    shared = (struct value_call){
-        .wall_ms = WALL_MS, .may_expire_parts = true, .cache = &cache, .alloc = owner_allocate};
+    shared = (struct value_call){.wall_ms = WALL_MS, .cache = &cache, .alloc = owner_allocate};
     is_together = slice_has_prefix(commands, slice_text("#together\n"));
     edge = edge_new(&(struct edge_config){.version = "1",
                                           .value_max = 1u << 14,

@@ -181,8 +181,7 @@ static void doctor_databases(const struct doctor *doctor)
                 doctor->suggestions,
                 json_sprintf("the Redis database %s is spread over all peers; if it fits on one "
                              "machine, `gossamer namespaces move %s together` makes scripts, "
-                             "transactions and pipelines faster (all peers must be upgraded; "
-                             "clients wait during the move, and it rules out a downgrade)",
+                             "transactions and pipelines faster (clients wait during the move)",
                              name, name));
     }
 }

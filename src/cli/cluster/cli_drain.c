@@ -165,7 +165,6 @@ static bool drain_has_clients_since(const struct cli *cli, double since_s)
     return false;
 }
 
-/* An older peer refuses the parameter, and disconnects its clients only when it stops. */
 static int drain_disconnect(const struct cli *cli)
 {
     const struct cli_request request = {.method = "POST", .path = "/v1/self/drain?disconnect=true"};
@@ -173,7 +172,9 @@ static int drain_disconnect(const struct cli *cli)
     cli_reply_auto reply = {0};
     int code = cli_ask(cli, &request, &reply);
 
-    while (reply.status == 204 && drain_has_clients_since(cli, since_s)) {
+    if (code == CLI_DONE && reply.status >= 400)
+        return cli_problem(cli, &reply);
+    while (code == CLI_DONE && drain_has_clients_since(cli, since_s)) {
         if (cli_now_s() > since_s + DISCONNECT_WAIT_S) {
             fputs("warning: some clients of other machines are still connected\n", stderr);
             break;

@@ -57,7 +57,7 @@ static void status_health(const json_t *json)
 }
 
 /* Keys by their number of live copies. The counts are never exact, because each peer reports its
- * own at a different time. Older peers report none. */
+ * own at a different time. */
 static void status_keys(const json_t *json)
 {
     const json_t *keys = json_object_get(json, "keys");

@@ -19,7 +19,6 @@ static const struct cli_column space_columns[] = {
     {"BYTES", "bytes", true},
 };
 #define COLUMNS_COUNTED 2 /* the last ones: of a list */
-#define SPACE_NO_DOWNGRADE "the cluster cannot be downgraded to a version without this feature"
 #define SPACES_NOTE                                                                                \
     "note: only namespaces with settings are listed; use --all to include the others\n"
 
@@ -166,7 +165,7 @@ static void space_note_change(const json_t *shown)
     if (json_object_get(shown, "replicas_next"))
         fprintf(stderr,
                 "note: replicas is changing from %s to %s; `gossamer jobs --watch` shows the "
-                "progress\nnote: " SPACE_NO_DOWNGRADE "\n",
+                "progress\n",
                 CLI_TEXT(shown, "replicas"), CLI_TEXT(shown, "replicas_next"));
 }
 
@@ -322,7 +321,7 @@ static int space_confirm(const struct cli *cli, const char *detail)
         return CLI_DONE;
     }
     if (cli_is_asked(cli))
-        return cli_consent(cli, "Note that %s.\nAfterwards, " SPACE_NO_DOWNGRADE ".", detail);
+        return cli_consent(cli, "Note that %s.", detail);
     for (unsigned i = 0; i <= cli->argument_count; i++)
         (void)snprintf(command + strlen(command), sizeof(command) - strlen(command), " %s",
                        i < cli->argument_count ? cli->arguments[i] : "--yes");

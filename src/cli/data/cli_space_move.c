@@ -22,9 +22,6 @@ static int move_read(const struct cli *cli, const char *path, json_t **shown)
             "copy its keys to a new namespace with `gossamer namespaces convert`; an "
             "empty namespace only needs `gossamer namespaces set NS placement=together`",
             "%s is not a strong namespace", cli->arguments[0]);
-    if (code == CLI_DONE && !json_object_get(*shown, "placement"))
-        return cli_fail(CLI_CONFLICT, "upgrade every peer first",
-                        "a peer with an older version does not support `placement`");
     return code;
 }
 
@@ -51,10 +48,8 @@ static int move_start(const struct cli *cli, const char *path)
     int code = cli_consent_possible(cli);
 
     if (code == CLI_DONE)
-        code = cli_consent(cli,
-                           "Clients cannot use %s until its keys have moved.\nAfterwards, the "
-                           "cluster cannot be downgraded to a version without `placement`.",
-                           cli->arguments[0]);
+        code =
+            cli_consent(cli, "Clients cannot use %s until its keys have moved.", cli->arguments[0]);
     (void)snprintf(url, sizeof(url), "%s?move=true", path);
     if (code == CLI_DONE)
         code = cli_ask_with_json(cli, "PATCH", url, patch, &reply);

@@ -198,7 +198,6 @@ static int ls_visit(void *context, json_t *page)
     return code;
 }
 
-/* An older peer does not report which strong namespaces have another use. */
 static int ls_buckets(const struct cli *cli)
 {
     json_auto_t *json = NULL, *buckets = json_array();

@@ -22,15 +22,11 @@ static bool key_random(char *text, size_t size)
     return true;
 }
 
-/* One bucket is sent as `bucket`, which an older peer accepts too. */
 static bool key_limit(json_t *key, const char *list)
 {
-    json_t *names;
+    json_t *names = json_array();
     bool is_valid = true;
 
-    if (!strchr(list, ','))
-        return json_object_set_new(key, "bucket", json_string(list)) == 0;
-    names = json_array();
     for (struct slice rest = slice_text(list); rest.data;) {
         struct slice name = text_split(&rest, ',');
 

@@ -63,8 +63,7 @@ static json_t *backup_header(const struct cli *cli, int *code)
         json_object_get(self, "founding_id"), "version", json_object_get(self, "version"), "date",
         date, "namespace", cli->options[OPTION_NS], "promise",
         "contains every write acknowledged before this date, and possibly some later ones");
-    if (json_object_get(self, "listeners"))
-        (void)json_object_set(header, "listeners", json_object_get(self, "listeners"));
+    (void)json_object_set(header, "listeners", json_object_get(self, "listeners"));
     return header;
 }
 

@@ -71,18 +71,18 @@ static const char *listeners_consul_source(const struct cli_archived *archived, 
                                                                                      : "default";
 }
 
-/* Decides whether Consul's keys are copied. An older peer does not report its listeners. */
+/* Decides whether Consul's keys are copied. */
 static int listeners_plan(struct cli_listeners *listeners, const struct cli_archived *archived,
                           const json_t *current)
 {
-    const char *to = current ? cli_string(current, "consul") : CONSUL_KV_NS;
+    const char *to = cli_string(current, "consul");
     const char *from = to ? listeners_consul_source(archived, to) : NULL;
     bool is_same = from && strcmp(from, to) == 0, is_strong;
     char path[CLI_URL_MAX];
     json_auto_t *settings = NULL;
     int code;
 
-    if (current && to && !from && listeners_restores(archived, "default") &&
+    if (to && !from && listeners_restores(archived, "default") &&
         !cli_string(archived->header, "namespace") && strcmp(to, "default") != 0)
         fprintf(
             stderr,

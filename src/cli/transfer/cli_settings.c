@@ -6,9 +6,7 @@
  *
  *   SETTINGS block: [{"namespace": NAME, "settings": {what it sets}, "history": {...}}, ...]
  *
- * `history`, `"object_lock": true` and `"placement": "together"` are optional. They are separate
- * because older programs send all of `settings` to the peer, and older peers refuse unknown
- * settings. */
+ * `history`, `"object_lock": true` and `"placement": "together"` are optional. */
 #include "cli_backup.h"
 
 #include <stdlib.h>

@@ -245,7 +245,7 @@ void file_meta_copy(struct slice meta, uint64_t size, uint64_t wall_ms, struct w
     }
 }
 
-/* An older peer keeps META_DESCRIPTION when it edits the value, which the size then may reveal. */
+/* A value that an earlier release edited may have a stale META_DESCRIPTION with another size. */
 struct slice file_info_decode(const struct result_value *value, struct file_info *info)
 {
     struct reader in = reader_over(value->meta);

@@ -76,8 +76,7 @@ struct proxy_page *proxy_page_hold(struct proxy_cache *cache, struct slice key, 
         list_init(&page->copies);
         list_init(&page->waiting);
         page->key = blob_copy(key);
-        page->slots[0] = url_hash % ROUTE_CACHE_SLOTS;
-        page->slots[1] = hash_xxh64(cache->route, key.data, key.size) % ROUTE_CACHE_SLOTS;
+        page->slot = url_hash % ROUTE_CACHE_SLOTS;
         if (!page->key || map_put(&cache->pages, key, page) != STATUS_OK) {
             blob_drop(&page->key);
             free(page);
@@ -124,7 +123,7 @@ void proxy_page_empty(struct proxy_page *page)
 void proxy_page_heed(struct proxy_page *page)
 {
     const uint64_t *counts = page->cache->proxy->invalidations;
-    uint64_t count = counts[page->slots[0]] + counts[page->slots[1]];
+    uint64_t count = counts[page->slot];
 
     if (count == page->heeded || page->cache->is_immutable) /* no write can change a site */
         return;
@@ -140,11 +139,9 @@ void proxy_page_tell(const struct proxy_page *page)
 {
     struct proxy *proxy = page->cache->proxy;
 
-    for (unsigned i = 0; i < 2; i++) {
-        proxy->invalidations[page->slots[i]]++;
-        proxy->unsent_count += !proxy->is_unsent[page->slots[i]];
-        proxy->is_unsent[page->slots[i]] = true;
-    }
+    proxy->invalidations[page->slot]++;
+    proxy->unsent_count += !proxy->is_unsent[page->slot];
+    proxy->is_unsent[page->slot] = true;
 }
 
 /* --- caches */

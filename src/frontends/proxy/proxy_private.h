@@ -191,9 +191,8 @@ struct proxy_page {
     bool is_asked;       /* one does */
     bool is_begun;       /* same: an answer that may be kept has begun */
     uint32_t changes;    /* by requests that may change what is behind the URL */
-    uint16_t slots[2];   /* invalidation slots: of proxy_url_hash, and of the exact key, which is
-                            the only one that older peers use */
-    uint64_t heeded;     /* the sum of their invalidation counts when it was last emptied */
+    uint16_t slot;       /* its invalidation slot, from proxy_url_hash */
+    uint64_t heeded;     /* the invalidation count of that slot when it was last emptied */
     struct blob *key;    /* owned */
 };
 

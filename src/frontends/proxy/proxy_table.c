@@ -213,7 +213,7 @@ static bool table_add_route(struct proxy *proxy, const struct catalog_instance *
     return added->path && proxy_route_prepare(added);
 }
 
-/* The catalog sorts routes by their stored service, which may be ROUTE_UPGRADE_SERVICE. */
+/* The catalog sorts routes by their stored service, which may be a placeholder (route_read). */
 static bool table_add_services(struct proxy *proxy, instant now)
 {
     struct proxy_service *service = NULL;

@@ -15,8 +15,7 @@
 
 #define MESH_WAIT_US INSTANT_S(1) /* for the answers of others */
 #define MESH_RETRIES_MAX 16u
-#define MESH_TTLS 1u     /* in `count` of a question about sizes; for peers of 0.2.0 */
-#define MESH_POLICIES 2u /* there too: send the history policies first */
+#define MESH_POLICIES 1u /* `count` of a question about sizes: send the history policies first */
 
 struct task_mesh {
     struct node_broadcast broadcast;
@@ -62,7 +61,7 @@ static struct message mesh_question(struct node *node, const struct node_task *t
     else if (task->op.kind == OP_MESH)
         node_picture_ask(node, &task->op, &ask.mesh);
     else
-        ask.mesh.count = MESH_TTLS | (mesh_reads_settings(&task->op) ? MESH_POLICIES : 0);
+        ask.mesh.count = mesh_reads_settings(&task->op) ? MESH_POLICIES : 0;
     return ask;
 }
 

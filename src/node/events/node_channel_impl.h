@@ -79,7 +79,6 @@ void node_witness_number(struct node *node, struct message_publish *publish);
 enum status node_witness_receive(struct node *node, const struct message_publish *publish);
 /* node_witness_counts returns whether the peer of a placement record (or NULL) is a witness. */
 bool node_witness_counts(const struct place_record *record);
-/* node_witness_lacks returns whether a peer is reachable, but too old for a feature. */
 struct node_witnesses node_witnesses(struct node *node);
 void node_witness_close(struct node *node);
 

@@ -103,8 +103,6 @@ enum status node_witness_receive(struct node *node, const struct message_publish
 {
     struct witness_stream *stream;
 
-    if (publish->sequence == 0) /* from an older release */
-        return STATUS_OK;
     if (!(stream = witness_stream(node, publish->stream)))
         return STATUS_MEMORY;
     if (publish->sequence <= stream->last.sequence)

@@ -129,11 +129,3 @@ void node_created_restore(struct node *node, const struct crdt_value *present,
     created_put(&out, created);
     past->meta = writer_done(&out);
 }
-
-void node_created_fence(const struct crdt_object *object, struct crdt_order *order)
-{
-    bool is_held = object->value_count > 0 && node_created_holder(object->values).size > 0;
-
-    if (!op_is_token(&order->fence))
-        order->fence = is_held ? FENCE_HELD : (struct dot){0};
-}

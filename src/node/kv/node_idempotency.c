@@ -242,8 +242,8 @@ static void idempotency_wait(struct node *node, struct node_task *task)
     node_task_pause_for(node, task, IDEMPOTENCY_WAIT_MIN << (task->retry.waits - 1));
 }
 
-/* Reads the current value for a retry whose record has none: an older peer wrote the record, the
- * value was too large, or the first attempt did not request it. */
+/* Reads the current value for a retry whose record has none: the value was too large,
+ * or the first attempt did not request it. */
 static void idempotency_show(struct node *node, struct node_task *task)
 {
     struct op op = {.kind = OP_GET, .kv.has_siblings = true, .key = task->op.key};

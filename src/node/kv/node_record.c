@@ -7,7 +7,7 @@
 /* In place of is_created: the record ends with the reply to a failed request, not a context. */
 #define RECORD_FAILED 2u
 /* The field of a record's metadata that holds the object that the write returned. It is not in the
- * body, because older peers read the whole rest of the body as a context. */
+ * body, whose whole rest is a context. */
 #define RECORD_VALUE_TAG 19u
 #define RECORD_FIELD_SIZE 3u /* bytes of a field's tag and length */
 

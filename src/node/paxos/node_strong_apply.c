@@ -409,7 +409,6 @@ static void apply_encode(struct node *node, struct node_task *round, struct crdt
 
     if (order->revision == 0)
         order->revision = 1; /* as a promise gives to an absent key, but a log makes none */
-    node_created_fence(object, order);
     crdt_order_close(object, order, ++round->round.version, meta);
     round->object = node_object_blob(object);
     if (crdt_object_decode(blob_slice(round->object), object) != STATUS_OK)

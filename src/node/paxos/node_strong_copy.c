@@ -227,7 +227,6 @@ static enum status direct_close(struct direct *direct, struct direct_key *key, u
     order.time = time;
     order.closed = 0;
     node_order_date(node, &order);
-    node_created_fence(object, &order);
     crdt_order_close(object, &order, order.revision, meta);
     *write = (struct log_write){.key = key->name,
                                 .before = key->row,

@@ -42,7 +42,6 @@ enum status node_strong_run_steps(struct node *node, struct node_task *task,
     call.was_absent = &was_absent;
     call.seed = edit_seed(task);
     call.default_expiry = node_value_expiry(node, task->op.ns, call.wall_ms);
-    call.may_expire_parts = node_space_is_together(node, task->op.ns);
     call.clock = &node->script_clock;
     call.chunks = node_chunks_store(node, round);
     call.events = node_notify_classes(node, task->op.ns) ? &events : NULL;

@@ -145,8 +145,7 @@ void node_forget_acked(struct node *node, uint64_t peer, const struct message_fo
     const struct node_forget_ask *asked = &node->state.forget->asks[ack->kind];
 
     if (!node->place || ack->subject != asked->subject || ack->layout != asked->layout ||
-        asked->layout != place_layout(node->place) ||
-        (ack->round != 0 && ack->round != asked->round))
+        asked->layout != place_layout(node->place) || ack->round != asked->round)
         return;
     node_poll_heard(node, peer, POLL_FORGET_MAY + ack->kind, asked->round);
     node_wake(node, SUBSYSTEM_LOOP, node->now);

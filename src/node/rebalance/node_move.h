@@ -146,7 +146,7 @@ void node_preview(struct node *node, const struct op *op, struct result *result)
 /* --- node_resize.c */
 
 /* Returns whether this peer may start a change of a replication factor. UNSUPPORTED: the cluster
- * has split into cells. FOREIGN: a peer is too old. BUSY: this peer is moving, or the class is
+ * has split into cells. BUSY: this peer is moving, or the class is
  * already changing. PERMISSION: too many peers are down. */
 enum status node_resize_check(struct node *node, struct place_resize resize);
 /* Returns the change that this peer coordinates, or all zero. */

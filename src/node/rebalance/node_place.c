@@ -244,8 +244,6 @@ void node_place_resize(struct node *node, struct place_resize resize)
     place_settled(&record);
     record.is_begun = false;
     record.resize = resize;
-    if (record.factors == 0) /* older versions cannot read this record: from now on, refuse them */
-        record.factors = place_factors_next(0, (struct place_resize){0});
     if (resize.replicas > 0)
         record.weight_next = record.weight;
     else

@@ -14,7 +14,7 @@
 
 enum audience {
     TO_LIVE,      /* members that are alive or suspected */
-    TO_REACHABLE, /* those of them that are neither blocked nor too old */
+    TO_REACHABLE, /* those of them that are not blocked */
     TO_PLACED,    /* those of these that are on the placement list */
 };
 

@@ -269,9 +269,8 @@ static void services_compare(struct node *node, uint64_t peer, const struct mess
 void node_services_compare_shared(struct node *node, uint64_t peer,
                                   const struct message_table *table)
 {
-    /* Both peers see the difference. The receiver of the request acts, unless it is older. */
-    if (table->shared != (catalog_shared_digest(node->catalog) | 1) &&
-        (!table->is_reply || table->shared == 0))
+    /* Both peers see the difference. The receiver of the request acts. */
+    if (table->shared != (catalog_shared_digest(node->catalog) | 1) && !table->is_reply)
         services_brief(node, peer, false);
 }
 

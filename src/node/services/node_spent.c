@@ -177,8 +177,7 @@ static void spent_acked(struct node *node, uint64_t from, uint64_t version)
         peer->cache_acked = version;
 }
 
-static void spent_subtree_acked(struct node *node, uint64_t from, uint64_t version,
-                                bool is_passed_on)
+static void spent_subtree_acked(struct node *node, uint64_t from, uint64_t version)
 {
     unsigned bucket = id8_prefix(from, node->self);
     struct spent_subtree *subtree = node->state.spent ? node->state.spent->subtrees[bucket] : NULL;
@@ -187,8 +186,6 @@ static void spent_subtree_acked(struct node *node, uint64_t from, uint64_t versi
         subtree->acked = version;
         subtree->resend_at = node->now + RESEND_US;
     }
-    if (!is_passed_on) /* it is an older peer */
-        node_cell_contact_failed(node, bucket);
 }
 
 /* --- rate limits */
@@ -339,7 +336,7 @@ void node_spent_message(struct node *node, uint64_t peer, const struct message_s
             spent_show(node, &row);
             spent_remember(node, &row);
         } else if (spent->is_reply && node_is_other_cell(node, peer)) {
-            spent_subtree_acked(node, peer, row.name, spent->is_for_subtree);
+            spent_subtree_acked(node, peer, row.name);
         } else if (spent->is_reply) {
             spent_acked(node, peer, row.name);
         }

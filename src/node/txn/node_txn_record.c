@@ -4,8 +4,7 @@
  * record is. A plain name means the namespace `_txn`, which has the cluster's number of replicas.
  * A marked name has an odd timestamp, and its actor ends in NAME_MARK and a number of replicas: the
  * record is in `_txn1` to `_txn7`. Clocks issue odd timestamps only above one from the far future.
- * The name of a large transaction is marked too, so that other peers wait longer for its locks.
- * To a peer that was downgraded, a marked name is an ordinary one, which it can abort safely. */
+ * The name of a large transaction is marked too, so that other peers wait longer for its locks. */
 #include "field.h"
 #include "node_txn_impl.h"
 

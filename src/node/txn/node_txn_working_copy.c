@@ -188,7 +188,6 @@ static enum status copy_run(struct node *node, const struct working_copy *copy,
     dot.stamp = crdt_object_stamp_max(&object) + 1;
     call.steps = work->steps;
     call.default_expiry = node_value_expiry(node, part.ns, node_wall_ms(node));
-    call.may_expire_parts = node_space_is_together(node, part.ns);
     call.chunks = node_replica_chunks(node, &part);
     status = node_value_apply(node, &object, &dot, &call, answers);
     if (status == STATUS_COLD)

@@ -117,8 +117,7 @@ uint64_t sync_dead_total(const struct sync *sync)
 }
 
 /* --- ballots in bytes: number u32, confirmed u32, stamp u64, owners u8, n x (id8 u64, since
- * u32). `begun` stands like an owner, behind them, of id8 0: peers that do not know it pass it
- * over. */
+ * u32). `begun` follows them, encoded as an owner with the id8 0. */
 
 void sync_ballot_write(const struct sync_ballot *ballot, struct writer *out)
 {

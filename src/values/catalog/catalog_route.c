@@ -1,7 +1,5 @@
 /* catalog_route.c: a route in the record of a registration: its service is the name, the host the
- * address, and the rest stands in the metadata, where an older peer passes on what it does not
- * know.
- */
+ * address, and the other fields are in the metadata. */
 #include "catalog.h"
 
 #include <stddef.h>
@@ -36,28 +34,27 @@ static const struct option_field {
     const char *name; /* stored, so it must not change */
     size_t offset;    /* in struct route */
     enum option_type type;
-    bool is_optional; /* an older peer may serve the route without it */
 } option_fields[] = {
-    {"https", offsetof(struct route, is_https), OPTION_FLAG, true},
-    {"compress", offsetof(struct route, compresses), OPTION_FLAG, true},
-    {"timeout", offsetof(struct route, timeout_ms), OPTION_U32, true},
-    {"connect-timeout", offsetof(struct route, connect_timeout_ms), OPTION_U32, true},
-    {"https-redirect", offsetof(struct route, redirects_to_https), OPTION_FLAG, false},
-    {"plain-http", offsetof(struct route, allows_http), OPTION_FLAG, false},
-    {"https-port", offsetof(struct route, https_port), OPTION_U16, true},
-    {"strip", offsetof(struct route, strips_prefix), OPTION_FLAG, false},
-    {"redirect", offsetof(struct route, redirect), OPTION_TEXT, false},
-    {"redirect-status", offsetof(struct route, redirect_status), OPTION_U16, false},
-    {"request-headers", offsetof(struct route, request_headers), OPTION_TEXT, false},
-    {"response-headers", offsetof(struct route, response_headers), OPTION_TEXT, false},
-    {"users", offsetof(struct route, users), OPTION_TEXT, false},
-    {"allow", offsetof(struct route, allow), OPTION_TEXT, false},
-    {"deny", offsetof(struct route, deny), OPTION_TEXT, false},
-    {"max-body", offsetof(struct route, max_body), OPTION_U64, false},
-    {"backend-http2", offsetof(struct route, backend.is_http2), OPTION_FLAG, false},
-    {"backend-tls", offsetof(struct route, backend.is_tls), OPTION_FLAG, false},
-    {"backend-name", offsetof(struct route, backend.name), OPTION_TEXT, false},
-    {"backend-ca", offsetof(struct route, backend.ca), OPTION_TEXT, false},
+    {"https", offsetof(struct route, is_https), OPTION_FLAG},
+    {"compress", offsetof(struct route, compresses), OPTION_FLAG},
+    {"timeout", offsetof(struct route, timeout_ms), OPTION_U32},
+    {"connect-timeout", offsetof(struct route, connect_timeout_ms), OPTION_U32},
+    {"https-redirect", offsetof(struct route, redirects_to_https), OPTION_FLAG},
+    {"plain-http", offsetof(struct route, allows_http), OPTION_FLAG},
+    {"https-port", offsetof(struct route, https_port), OPTION_U16},
+    {"strip", offsetof(struct route, strips_prefix), OPTION_FLAG},
+    {"redirect", offsetof(struct route, redirect), OPTION_TEXT},
+    {"redirect-status", offsetof(struct route, redirect_status), OPTION_U16},
+    {"request-headers", offsetof(struct route, request_headers), OPTION_TEXT},
+    {"response-headers", offsetof(struct route, response_headers), OPTION_TEXT},
+    {"users", offsetof(struct route, users), OPTION_TEXT},
+    {"allow", offsetof(struct route, allow), OPTION_TEXT},
+    {"deny", offsetof(struct route, deny), OPTION_TEXT},
+    {"max-body", offsetof(struct route, max_body), OPTION_U64},
+    {"backend-http2", offsetof(struct route, backend.is_http2), OPTION_FLAG},
+    {"backend-tls", offsetof(struct route, backend.is_tls), OPTION_FLAG},
+    {"backend-name", offsetof(struct route, backend.name), OPTION_TEXT},
+    {"backend-ca", offsetof(struct route, backend.ca), OPTION_TEXT},
 };
 #define OPTION_FIELDS (sizeof(option_fields) / sizeof(option_fields[0]))
 
@@ -113,21 +110,16 @@ static void option_decode(struct route *route, const struct option_field *field,
     }
 }
 
-/* Returns true if the route has an option that older peers must not ignore. */
-static bool options_write(const struct route *route, struct writer *meta)
+static void options_write(const struct route *route, struct writer *meta)
 {
-    bool needs_upgrade = false;
     uint8_t buffer[8];
 
     for (size_t i = 0; i < OPTION_FIELDS; i++) {
         struct slice value = option_encode(route, &option_fields[i], buffer);
 
-        if (value.size == 0)
-            continue;
-        service_meta_write(option_fields[i].name, value, meta);
-        needs_upgrade |= !option_fields[i].is_optional;
+        if (value.size > 0)
+            service_meta_write(option_fields[i].name, value, meta);
     }
-    return needs_upgrade;
 }
 
 static void option_read(struct route *route, struct slice name, struct slice value)
@@ -137,17 +129,15 @@ static void option_read(struct route *route, struct slice name, struct slice val
             option_decode(route, &option_fields[i], value);
 }
 
-/* --- the record. To make older peers refuse a route, its service and its deployment are stored in
- * fields that they do not know. */
+/* --- the record. Routes that 0.3.0 stored may have a placeholder as their name, the service in the
+ * field "service", and the deployment in "site". */
 
 void route_write(const struct route *route, struct writer *out)
 {
     uint8_t number[8];
     SCRATCH_WRITER(meta, ROUTE_FIELDS_MAX);
-    bool needs_upgrade = options_write(route, &meta);
 
-    if (needs_upgrade)
-        service_meta_write("service", route->service, &meta);
+    options_write(route, &meta);
     service_meta_write("path", route->path, &meta);
     service_meta_write("policy", slice_text(policy_names[route->policy]), &meta);
     if (route->key.size > 0)
@@ -157,7 +147,7 @@ void route_write(const struct route *route, struct writer *out)
     if (route->writes.size > 0)
         service_meta_write("writes", route->writes, &meta);
     if (route->deployment.size > 0)
-        service_meta_write(needs_upgrade ? "site" : "deployment", route->deployment, &meta);
+        service_meta_write("deployment", route->deployment, &meta);
     if (route->max > 0)
         service_meta_write(
             "max", slice_of((uint8_t[]){(uint8_t)(route->max >> 8), (uint8_t)route->max}, 2),
@@ -176,8 +166,7 @@ void route_write(const struct route *route, struct writer *out)
         service_meta_write("sticky", SLICE_NONE, &meta);
     if (route->is_hedged)
         service_meta_write("hedge", SLICE_NONE, &meta);
-    service_write(&(struct service){.name = needs_upgrade ? slice_text(ROUTE_UPGRADE_SERVICE)
-                                                          : route->service,
+    service_write(&(struct service){.name = route->service,
                                     .address = route->host,
                                     .meta = writer_done(&meta)},
                   out);

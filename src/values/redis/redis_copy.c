@@ -72,7 +72,7 @@ static void copy_collect(struct redis_copy *copy)
 }
 
 struct redis_copy *redis_copy_new(struct slice dump, uint64_t expires, uint64_t wall_ms,
-                                  uint64_t default_expiry, bool may_expire_fields)
+                                  uint64_t default_expiry)
 {
     struct redis_copy *copy = calloc(1, sizeof *copy);
 
@@ -81,7 +81,6 @@ struct redis_copy *redis_copy_new(struct slice dump, uint64_t expires, uint64_t 
     copy->edit = (struct redis_edit){.wall_ms = wall_ms,
                                      .seed = wall_ms,
                                      .default_expiry = default_expiry,
-                                     .may_expire_fields = may_expire_fields,
                                      .alloc = copy_allocate,
                                      .context = copy};
     copy->call =
@@ -153,7 +152,7 @@ static bool copy_put_in_place(const struct redis_copy *copy, struct slice key, s
 static bool copy_is_deleted_by(const struct redis_copy *copy, const struct buffer *steps,
                                uint64_t expires)
 {
-    struct redis_copy *scratch = redis_copy_new(SLICE_NONE, 0, copy->edit.wall_ms, 0, false);
+    struct redis_copy *scratch = redis_copy_new(SLICE_NONE, 0, copy->edit.wall_ms, 0);
     struct reader in = reader_over(buffer_slice(steps));
     struct slice reply;
     uint64_t work;

@@ -109,13 +109,6 @@ uint64_t hash_next_expiry(const struct redis_value *value)
     return value->parts.count > 0 ? value->parts.next_expiry : redis_next_expiry(value->body);
 }
 
-bool hash_may_expire(struct redis_call *call)
-{
-    return call->edit->may_expire_fields || hash_next_expiry(call->value) != 0 ||
-           reply_refuse(call, "ERR hash fields can expire only in a namespace with "
-                              "placement=together: run `gossamer namespaces move NAME together`");
-}
-
 /* Builds the fields and their expiries again in one pass, without those that are due. */
 static void expiry_rebuild(struct redis_call *call, struct redis_parts *hash)
 {
@@ -221,7 +214,7 @@ static bool expiry_open(struct redis_call *call, struct expiry_request *request,
                     &request->when))
         return false;
     request->is_past = request->when > 0 && request->when <= call->edit->wall_ms;
-    return redis_open(call, REDIS_HASH, hash) && (at == 0 || hash_may_expire(call));
+    return redis_open(call, REDIS_HASH, hash);
 }
 
 /* Reads the options and fields of HGETEX or HSETEX, and opens the hash. */

@@ -255,7 +255,7 @@ void redis_cmd_restore(struct redis_call *call)
         reply_error(call, "ERR Invalid TTL value, must be >= 0");
     } else if (dumped.type == REDIS_NONE) {
         reply_error(call, "ERR DUMP payload version or checksum are wrong");
-    } else if (hash_next_expiry(&dumped) == 0 || hash_may_expire(call)) {
+    } else {
         redis_drop(call);
         redis_put(call, dumped.type, dumped.body);
         call->value->meta = dumped.meta;

@@ -250,8 +250,6 @@ bool hash_drop(struct redis_parts *hash, struct slice field);
 uint64_t hash_first_expiry(const struct redis_parts *hash);
 /* Returns whether the three sequences of a hash from outside agree. */
 bool hash_is_sound(const struct redis_parts *hash);
-/* Returns whether a value may get expiring fields. False: an error is replied. */
-bool hash_may_expire(struct redis_call *call);
 /* Returns the value's earliest field expiry, or 0. */
 uint64_t hash_next_expiry(const struct redis_value *value);
 /* Removes the fields that have expired. That changes the value only if the caller `writes`. */

@@ -8,7 +8,6 @@ static struct redis_edit type_edit(const struct value_call *call)
                                .wall_ms = call->wall_ms,
                                .clock = call->clock,
                                .default_expiry = call->default_expiry,
-                               .may_expire_fields = call->may_expire_parts,
                                .seed = call->seed,
                                .events = call->events,
                                .was_absent = call->was_absent,
@@ -75,7 +74,6 @@ static bool type_import(struct crdt_object *object, const struct dot *dot,
                   reply = {.max = VALUE_SIZE_MAX};
     bool is_restored = false;
 
-    edit.may_expire_fields = true; /* it copies what is stored already */
     crdt_object_clear(object);
     if (value.size == 2 && value.data[0] == '-') /* $-1: the key does not exist */
         return true;

@@ -1,10 +1,8 @@
 /* sql_cell.c: the encodings of cells and sources, and the columns of a table.
  *
  *   source   wall ms u64 | width u16 | length u32 | map | shape
- *   shape    has star u8 | length u16 | prefix | n x (flags u8 | length u16 | column name) |
- * version version  0 u8 | 65535 u16 | sql_dialect_version u64
- *
- * Peers of 0.2.0 send no version, and refuse a source with one because it is no valid column. */
+ *   shape    sql_dialect_version u64 | has star u8 | length u16 | prefix
+ *            | n x (flags u8 | length u16 | column name) */
 #include <sodium.h>
 #include <stdio.h>
 
@@ -12,8 +10,7 @@
 #include "text.h"
 
 #define SOURCE_HEADER 14u
-#define VERSION_MARK 0xffffu
-#define VERSION_SIZE 11u
+#define VERSION_SIZE 8u
 #define FLAG_STATE 3u
 #define FLAG_HIDDEN 4u
 #define FLAG_NEEDED 8u
@@ -219,6 +216,7 @@ bool sql_source_put(struct buffer *out, const struct sql_source *source,
     write_u16(&writer, (uint16_t)source->width);
     write_u32(&writer, (uint32_t)source->map.size);
     write_slice(&writer, source->map);
+    write_u64(&writer, sql_dialect_version());
     write_u8(&writer, source->has_star);
     write_u16(&writer, (uint16_t)source->prefix.size);
     write_slice(&writer, source->prefix);
@@ -233,9 +231,6 @@ bool sql_source_put(struct buffer *out, const struct sql_source *source,
         write_u16(&writer, (uint16_t)strlen(column->name));
         write_slice(&writer, slice_text(column->name));
     }
-    write_u8(&writer, 0);
-    write_u16(&writer, VERSION_MARK);
-    write_u64(&writer, sql_dialect_version());
     out->size += writer.size;
     return true;
 }
@@ -247,6 +242,8 @@ bool sql_source_take(struct slice bytes, struct sql_source *source, struct sql_t
     source->wall_ms = read_u64(&in);
     source->width = read_u16(&in);
     source->map = read_slice(&in, read_u32(&in));
+    if (read_u64(&in) != sql_dialect_version())
+        return false;
     source->has_star = read_u8(&in);
     source->prefix = read_slice(&in, read_u16(&in));
     while (reader_left(&in) > 0) {
@@ -254,11 +251,6 @@ bool sql_source_take(struct slice bytes, struct sql_source *source, struct sql_t
         uint16_t size = read_u16(&in);
         struct sql_column *column;
 
-        if (flags == 0 && size == VERSION_MARK) {
-            if (read_u64(&in) != sql_dialect_version())
-                return false;
-            break;
-        }
         column = sql_column_add(table, read_slice(&in, size), flags & FLAG_STATE);
         if (!column)
             return false;

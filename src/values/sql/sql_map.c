@@ -6,7 +6,6 @@
 #define PART_BYTES (6u << 20)    /* a larger part must be read in pages by the entry peer */
 #define OUTPUT_BYTES (12u << 20) /* fits in one message */
 
-/* Older peers send this text too, so it must not change. */
 #define REFUSAL "a peer cannot read the plan of the query"
 
 struct mapping {

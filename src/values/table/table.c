@@ -229,9 +229,9 @@ bool table_is_lock(struct slice value)
            slice_equal(first.name, table_sequential_name(first.created, name));
 }
 
-/* The requests of locks are recognized by their operations, so that this also works for those of
- * older peers. A lock adds an entry with a generated name, rewrites one with TABLE_KEEP_LEASE, and
- * removes one by revoking its lease. The table API can send neither kind of PUT. */
+/* The requests of locks are recognized by their operations. A lock adds an entry with a generated
+ * name, rewrites one with TABLE_KEEP_LEASE, and removes one by revoking its lease. The table API
+ * can send neither kind of PUT. */
 bool table_admits(struct slice value, struct slice request)
 {
     struct reader in = reader_over(request);

@@ -64,37 +64,17 @@ TEST(test_a_route_is_no_instance)
     catalog_delete(catalog);
 }
 
-/* An older peer reads the service from the name of the record, and a site from "deployment". */
-TEST(test_an_older_peer_cannot_serve_a_protected_route)
+TEST(test_a_route_that_is_stored_under_a_placeholder_has_its_service)
 {
-    const struct slice text = slice_text("x");
-    struct route routes[] = {{.users = text},
-                             {.allow = text},
-                             {.deny = text},
-                             {.max_body = 1},
-                             {.redirects_to_https = true},
-                             {.backend.is_tls = true},
-                             {.request_headers = text},
-                             {.strips_prefix = true},
-                             {.compresses = true, .is_https = true, .timeout_ms = 1}};
-    const unsigned count = sizeof routes / sizeof routes[0];
-    struct catalog *catalog = catalog_new();
+    struct writer meta = writer_local(128);
+    struct route route;
 
-    for (unsigned i = 0; i < count; i++) {
-        const struct service *stored;
-        bool is_served = i == count - 1;
-
-        routes[i].service = slice_text("shop");
-        routes[i].deployment = slice_text("0123456789abcdef");
-        assert_int_equal(tell(catalog, "a", &routes[i], i + 1), STATUS_OK);
-        stored = &catalog_route(catalog, 0)->service;
-        assert_int_equal(slice_equal(stored->name, routes[i].service), is_served);
-        assert_int_equal(memmem(stored->meta.data, stored->meta.size, "deployment", 10) != NULL,
-                         is_served);
-        assert_true(slice_equal(route_read(stored).service, routes[i].service));
-        assert_true(slice_equal(route_read(stored).deployment, routes[i].deployment));
-    }
-    catalog_delete(catalog);
+    service_meta_write("service", slice_text("shop"), &meta);
+    service_meta_write("site", slice_text("0123456789abcdef"), &meta);
+    route = route_read(
+        &(struct service){.name = slice_text("_needs-a-newer-peer"), .meta = writer_done(&meta)});
+    assert_true(slice_equal(route.service, slice_text("shop")));
+    assert_true(slice_equal(route.deployment, slice_text("0123456789abcdef")));
 }
 
 TEST(test_networks_have_a_family_and_an_exact_prefix)

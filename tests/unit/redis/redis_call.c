@@ -27,7 +27,6 @@ static struct {
 static uint64_t page_count;
 size_t call_written, call_roomed;
 uint64_t call_now = CALL_NOW;
-bool call_is_together;
 uint32_t call_fetched, call_looked;
 
 static bool page_read(void *context, const uint8_t name[CHUNK_NAME_SIZE], struct slice *bytes)
@@ -88,7 +87,6 @@ void call_new(void)
     value = NULL;
     call_pages(0);
     call_now = CALL_NOW;
-    call_is_together = true;
     seed = 0;
     is_resp3 = false;
 }
@@ -145,7 +143,6 @@ const char *call_exec(void)
     struct redis_edit edit = {.steps = slice_of(steps.data, steps.size),
                               .chunks = &beside,
                               .wall_ms = call_now,
-                              .may_expire_fields = call_is_together,
                               .seed = seed,
                               .alloc = call_room};
     struct buffer answers;

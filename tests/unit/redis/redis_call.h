@@ -7,8 +7,7 @@
 
 #define CALL_NOW 1000000u /* wall ms */
 
-extern uint64_t call_now;     /* the time of the next commands; call_new resets it to CALL_NOW */
-extern bool call_is_together; /* hash fields may expire; call_new sets it */
+extern uint64_t call_now; /* the time of the next commands; call_new resets it to CALL_NOW */
 /* call_new forgets the value, and the seed and the protocol that a test has chosen. */
 void call_new(void);
 void call_seed(uint64_t seed);

@@ -31,8 +31,8 @@ static bool copy_replies(struct redis_copy *copy, const char *name, const char *
 
 TEST(test_a_key_without_expiry_is_written_back_as_such_in_a_namespace_with_a_ttl)
 {
-    struct redis_copy *copy = redis_copy_new(SLICE_NONE, 0, NOW, NOW + 9000, false);
-    struct redis_copy *other = redis_copy_new(SLICE_NONE, 0, NOW, NOW + 9000, false);
+    struct redis_copy *copy = redis_copy_new(SLICE_NONE, 0, NOW, NOW + 9000);
+    struct redis_copy *other = redis_copy_new(SLICE_NONE, 0, NOW, NOW + 9000);
     struct buffer steps;
 
     assert_true(copy_replies(copy, "rpush", "a", ":1"));
@@ -56,7 +56,7 @@ TEST(test_a_key_without_expiry_is_written_back_as_such_in_a_namespace_with_a_ttl
 
 TEST(test_garbage_is_freed_and_the_value_kept)
 {
-    struct redis_copy *copy = redis_copy_new(SLICE_NONE, 0, NOW, 0, false);
+    struct redis_copy *copy = redis_copy_new(SLICE_NONE, 0, NOW, 0);
     char text[4001] = {0};
 
     memset(text, 'x', 4000);
@@ -72,5 +72,5 @@ TEST(test_garbage_is_freed_and_the_value_kept)
 
 TEST(test_an_invalid_dump_is_refused)
 {
-    assert_null(redis_copy_new(slice_text("G1\001nonsense"), 0, NOW, 0, false));
+    assert_null(redis_copy_new(slice_text("G1\001nonsense"), 0, NOW, 0));
 }

@@ -30,11 +30,8 @@ static const char *events_after(const char *commands)
     struct buffer steps, answers;
     struct slice args[12];
     size_t count = 0, size = 0;
-    struct redis_edit edit = {.wall_ms = now,
-                              .may_expire_fields = true,
-                              .events = &events,
-                              .alloc = event_alloc,
-                              .context = &used};
+    struct redis_edit edit = {
+        .wall_ms = now, .events = &events, .alloc = event_alloc, .context = &used};
 
     buffer_init(&steps, 4096);
     buffer_init(&answers, 4096);

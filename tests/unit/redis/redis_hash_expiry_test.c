@@ -21,7 +21,7 @@ TEST(test_setting_and_reading_expiries)
     assert_int_equal(redis_next_expiry(call_row()), 1004400);
     SAYS("hpersist k fields 3 a c x", "*3 :1 :-1 :-2");
     SAYS("hexpire k 0 fields 1 b", "*1 :2");
-    assert_int_equal(call_row().data[0], 3); /* the form that older releases read */
+    assert_int_equal(call_row().data[0], 3); /* the form without expiring fields */
     SAYS("hexpire k -1 fields 1 a", "-ERR invalid expire time in 'hexpire' command");
     assert_non_null(strstr(call("hexpire k 1 fields 2 a"), "-ERR numfields"));
     assert_non_null(strstr(call("hexpire k 1 nx xx fields 1 a"), "not compatible"));
@@ -86,7 +86,7 @@ TEST(test_an_expired_field_is_gone_for_every_command)
     SAYS("ttl k", ":-1");
 }
 
-TEST(test_only_together_namespaces_get_the_new_form)
+TEST(test_a_damaged_dump_with_expiring_fields_is_refused)
 {
     struct slice args[] = {slice_text("restore"), slice_text("k"), slice_text("0"), {0}};
     uint8_t dump[256] = "G1\3";
@@ -95,14 +95,7 @@ TEST(test_only_together_namespaces_get_the_new_form)
     SAYS("hsetex k px 10 fields 1 a 1", ":1");
     args[3] = slice_of(dump, 3 + call_value().size);
     memcpy(dump + 3, call_value().data, call_value().size);
-    call_is_together = false; /* its namespace was moved */
-    SAYS("hpexpire k 20 fields 1 a", "*1 :1");
-    SAYS("hpersist k fields 1 a", "*1 :1");
-    assert_non_null(strstr(call("hexpire k 1 fields 1 a"), "placement=together"));
-    assert_non_null(strstr(call("hsetex k ex 1 fields 1 a 1"), "placement=together"));
     SAYS("del k", ":1");
-    assert_non_null(strstr(call_bytes(args, 4), "placement=together"));
-    call_is_together = true;
     for (size_t at = 4; at < args[3].size; at++) { /* only the field's value may be anything */
         dump[at] ^= 1;
         if (dump[at] != '0')

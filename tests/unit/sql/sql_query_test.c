@@ -1190,13 +1190,12 @@ TEST(test_a_peer_refuses_the_map_of_another_version)
         assert_non_null(sql_column_add(&table, slice_of(&"abcdefg"[i], 1), COLUMN_KNOWN));
     assert_true(
         sql_source_put(&source, &(struct sql_source){.map = slice_text("SELECT 1")}, &table));
-    for (unsigned form = 0; form < 3;
-         form++) { /* this version, another one, and none as in 0.2.0 */
+    for (unsigned form = 0; form < 2; form++) { /* this version, and another one */
         struct sql_map map;
 
         sql_map_init(&map);
-        source.data[source.size - 1] ^= form == 1;
-        map.source = slice_of(source.data, source.size - (form == 2 ? 11 : 0));
+        source.data[14 + strlen("SELECT 1")] ^= form == 1;
+        map.source = slice_of(source.data, source.size);
         map.space.ns = slice_text("t");
         map.memory = 512u << 20;
         map.work.run(&map.work, NULL);

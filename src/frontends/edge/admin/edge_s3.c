@@ -39,7 +39,7 @@ enum edge_verdict edge_s3_key(struct edge_call *call)
     return VERDICT_OP;
 }
 
-/* The stored key has the first of its buckets in `bucket`, which is all that older peers read. */
+/* The stored key has the first of its buckets in `bucket` too. */
 static bool key_read_buckets(struct edge_call *call, json_t *key)
 {
     json_t *one = json_object_get(key, "bucket"), *all = json_object_get(key, "buckets"), *name;

@@ -235,7 +235,7 @@ enum edge_verdict edge_restore_page(struct edge_call *call)
     return VERDICT_OP;
 }
 
-/* Copies the rows without those of the audit log, which a backup through an older peer includes.
+/* Copies the rows without those of the audit log, which archives of earlier releases include.
  * slot->limit counts them, and the reply reports them as unchanged. */
 static enum edge_verdict edge_restore_skip_audit(struct edge_call *call, struct slice body)
 {

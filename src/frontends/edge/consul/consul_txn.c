@@ -151,7 +151,6 @@ static bool txn_put(struct flow *flow, const struct consul_txn_key *key)
         op.condition = key->before.exists ? CONDITION_MATCH : CONDITION_ABSENT;
         op.etags[0] = key->etag;
         op.etag_count = key->before.exists;
-        op.kv.fence = consul_is_held(&key->now.entry.lock) ? FENCE_HELD : FENCE_FREE;
     }
     return consul_next(flow, &op, txn_put_done);
 }

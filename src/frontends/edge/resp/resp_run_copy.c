@@ -162,7 +162,7 @@ bool resp_run_fetched(const struct resp_call *call, struct resp_run *run, struct
         size_t rest = reply.size - (size_t)(line_end + 1 - reply.data);
 
         key->copy = redis_copy_new(slice_of(line_end + 1, rest > 2 ? rest - 2 : 0), run->expiry,
-                                   run->wall_ms, run->default_expiry, resp_is_together(call));
+                                   run->wall_ms, run->default_expiry);
         key->copied_size = key->steps.size;
     }
     key->has_no_copy = !key->copy;

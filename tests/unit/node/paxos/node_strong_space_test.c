@@ -155,31 +155,14 @@ static struct op locked_put(const char *value, uint8_t session)
     return op;
 }
 
-/* Returns whether a proposer of 27d4c119 would reject a write without a fence. */
-static bool stops_older_proposer(struct net *net)
-{
-    static struct crdt_order order;
-
-    net_run(net, 10);
-    crdt_order_open(strong_row(net, 0), &order);
-    return order.fence.actor == 0 && order.fence.stamp > 0;
-}
-
-TEST(test_CL1_an_older_proposer_cannot_overwrite_a_held_key)
+TEST(test_CL1_a_key_keeps_its_fencing_token_when_it_is_acquired)
 {
     struct net *net = strong_net(3);
-    struct op op = locked_put("a", 1);
+    struct op op = strong_op(OP_PUT, "c");
 
-    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
-    assert_true(stops_older_proposer(net));
-    op = locked_put("b", 0);
-    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
-    assert_false(stops_older_proposer(net));
-    op = strong_op(OP_PUT, "c");
     op.kv.fence = (struct dot){5, 9};
     assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
     op = locked_put("d", 1);
-    op.kv.fence = FENCE_HELD;
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
     op.kv.fence = (struct dot){5, 8}; /* the key has kept its fencing token */
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_PRECONDITION);

@@ -115,7 +115,7 @@ TEST(test_other_namespaces_change_only_on_request)
     assert_string_equal(reply->spaces[1].name, "fixed");
     assert_int_equal(resize_ask(net, 0, "_default", 2, false), STATUS_MISMATCH);
     assert_string_equal(reply->spaces[2].name, "n");
-    assert_int_equal(place_factors(net->peers[0].node->place), 0); /* a downgrade is possible */
+    assert_int_equal(place_factors(net->peers[0].node->place), 0);
     put.ns = slice_text("alone");
     assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
     assert_int_equal(resize_ask(net, 0, "alone", 3, false), STATUS_OK);

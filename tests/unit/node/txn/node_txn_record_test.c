@@ -96,7 +96,7 @@ TEST(test_records_have_fixed_names_and_the_most_replicas)
     net_delete(net);
 }
 
-/* A downgraded peer copies the name's timestamp into its ballots, so it must be a normal one. */
+/* A marked name still has a timestamp of the present. */
 TEST(test_a_name_with_replicas_has_an_ordinary_timestamp)
 {
     struct net *net = strong_net_wide(5);
