@@ -31,10 +31,9 @@ unsigned wire_message_carriers(unsigned kind);
  * fields must lie within the table's bounds (our own invariants, ensured). Returns OK, or FULL
  * when it does not fit: then `out` is as it was, also its is_full. */
 enum status wire_datagram_append(struct writer *out, const struct message *message) MUST_USE;
-/* wire_datagram_next reads the next message of a kind we know. Types that are not in the table are
- * skipped, array elements behind the known ones ignored, absent ones zero. Returns OK; END when
- * nothing is left; BAD for anything malformed, out of bounds or not allowed in a datagram: then
- * `in` is bad for ever, `message` is of no kind, and the rest of the datagram is lost. */
+/* wire_datagram_next reads the next message. Returns OK; END when nothing is left; BAD for anything
+ * unknown, malformed, out of bounds or not allowed in a datagram: then `in` is bad for ever,
+ * `message` is of no kind, and the rest of the datagram is lost. */
 enum status wire_datagram_next(struct reader *in, struct message *message) MUST_USE;
 
 /* --- stream frame: a header of up to FRAME_HEADER_SIZE bytes and at most FRAME_CHUNK_MAX body
@@ -82,9 +81,9 @@ enum status wire_stream_encode(struct writer *out, const struct message *message
  */
 typedef void wire_sink(void *context, struct slice bytes);
 void wire_stream_pour(const struct message *message, wire_sink *sink, void *context);
-/* wire_stream_decode reads a whole, reassembled body. Absent fields are zero, unknown keys are
- * skipped. Returns OK; UNSUPPORTED when `type` is not in the table; BAD for anything malformed,
- * out of bounds or not allowed in a stream, with `message` of no kind. */
+/* wire_stream_decode reads a whole, reassembled body. Absent fields are zero. Returns OK; BAD for
+ * anything unknown, malformed, out of bounds or not allowed in a stream, with `message` of no kind.
+ */
 enum status wire_stream_decode(unsigned type, struct slice body, struct message *message) MUST_USE;
 
 /* --- canonical records: one value has one spelling. Never msgpack, because these bytes are

@@ -2,9 +2,7 @@
  *
  *   | type u8 | array head | field 1 | field 2 | ... | type u8 | array head | ...
  *
- * An array and no map: the names of the fields would be a third of a ping. The price is that
- * fields are told apart by their place alone, so the table may only grow at its end: an older
- * peer ignores what it does not know, and a newer one takes what is not there as zero. */
+ * The body is an array of all fields, because the keys of a map would be a third of a ping. */
 #include "ensure.h"
 #include "wire.h"
 #include "wire_check.h"
@@ -29,45 +27,23 @@ enum status wire_datagram_append(struct writer *out, const struct message *messa
     return STATUS_FULL;
 }
 
-/* Reads the array behind a type. What the table does not know of it is skipped. */
-static void wire_datagram_read(struct reader *in, const struct wire_layout *layout,
-                               struct message *message)
-{
-    struct wire_token head;
-    if (!wire_token_read(in, &head))
-        return;
-    if (head.kind != WIRE_TOKEN_ARRAY || !(layout->carriers & WIRE_CARRIER_DATAGRAM)) {
-        in->is_bad = true;
-        return;
-    }
-    for (uint64_t i = 0; i < head.value && !in->is_bad; i++) {
-        if (i < layout->field_count)
-            wire_field_unpack(in, &layout->fields[i], message);
-        else
-            (void)wire_value_skip(in);
-    }
-}
-
 enum status wire_datagram_next(struct reader *in, struct message *message)
 {
     memset(message, 0, sizeof *message);
-    while (reader_left(in) > 0) {
-        uint8_t type = read_u8(in);
-        struct reader body = *in;
-        if (!wire_value_skip(in))
-            return STATUS_BAD;
-        const struct wire_layout *layout = wire_layout_of(type);
-        if (!layout)
-            continue;
-        wire_datagram_read(&body, layout, message);
-        if (body.is_bad) {
-            memset(message, 0, sizeof *message);
-            in->is_bad = true;
-            return STATUS_BAD;
-        }
-        ensure(body.at == in->at);
-        message->kind = (enum message_kind)type;
-        return STATUS_OK;
+    if (reader_left(in) == 0)
+        return in->is_bad ? STATUS_BAD : STATUS_END;
+    uint8_t type = read_u8(in);
+    const struct wire_layout *layout = wire_layout_of(type);
+    struct wire_token head;
+    if (!layout || !(layout->carriers & WIRE_CARRIER_DATAGRAM) || !wire_token_read(in, &head) ||
+        head.kind != WIRE_TOKEN_ARRAY || head.value != layout->field_count)
+        in->is_bad = true;
+    for (unsigned i = 0; !in->is_bad && i < layout->field_count; i++)
+        wire_field_unpack(in, &layout->fields[i], message);
+    if (in->is_bad) {
+        memset(message, 0, sizeof *message);
+        return STATUS_BAD;
     }
-    return in->is_bad ? STATUS_BAD : STATUS_END;
+    message->kind = (enum message_kind)type;
+    return STATUS_OK;
 }

@@ -2,9 +2,7 @@
  *
  *   | map head | key 1 | value | key 4 | value | ...      keys ascending, zero fields left out
  *
- * A map and no array: bodies here are large and sparse, and a key says which field it is, so that
- * fields can be added anywhere and dropped for good. A peer skips the keys it does not know; what
- * it skips has passed the same structural check as the rest. */
+ * The body is a map, because messages on links have many fields, most of which are zero. */
 #include "ensure.h"
 #include "wire.h"
 #include "wire_check.h"
@@ -81,12 +79,9 @@ static const struct wire_field *wire_stream_field(const struct wire_layout *layo
     return NULL;
 }
 
-/* Reads the pairs of a body. Each field is one number or byte string, so reading it checks it.
- * False: something was skipped, which only the structural check of the whole has looked at. */
-static bool wire_stream_read(struct reader *in, const struct wire_layout *layout,
+static void wire_stream_read(struct reader *in, const struct wire_layout *layout,
                              struct message *message)
 {
-    bool is_known = true;
     struct wire_token head, key;
     if (!wire_token_read(in, &head) || head.kind != WIRE_TOKEN_MAP)
         in->is_bad = true;
@@ -98,28 +93,22 @@ static bool wire_stream_read(struct reader *in, const struct wire_layout *layout
         }
         last = key.value;
         const struct wire_field *field = wire_stream_field(layout, key.value);
-        if (field) {
+        if (field)
             wire_field_unpack(in, field, message);
-        } else {
-            is_known = false;
-            (void)wire_value_skip(in);
-        }
+        else
+            in->is_bad = true;
     }
-    return is_known;
 }
 
 enum status wire_stream_decode(unsigned type, struct slice body, struct message *message)
 {
     memset(message, 0, sizeof *message);
     const struct wire_layout *layout = wire_layout_of(type);
-    if (!layout)
-        return STATUS_UNSUPPORTED;
-    if (!(layout->carriers & WIRE_CARRIER_STREAM) || body.size > FRAME_BODY_MAX)
+    if (!layout || !(layout->carriers & WIRE_CARRIER_STREAM) || body.size > FRAME_BODY_MAX)
         return STATUS_BAD;
-    struct reader in = reader_over(body), check = in;
-    bool is_known = wire_stream_read(&in, layout, message);
-    /* Bad, or something stands behind the map. */
-    if (!reader_is_done(&in) || (!is_known && !wire_value_skip(&check))) {
+    struct reader in = reader_over(body);
+    wire_stream_read(&in, layout, message);
+    if (!reader_is_done(&in)) {
         memset(message, 0, sizeof *message);
         return STATUS_BAD;
     }

@@ -103,6 +103,8 @@ enum status node_witness_receive(struct node *node, const struct message_publish
 {
     struct witness_stream *stream;
 
+    if (publish->sequence == 0) /* it only counts the subscribers */
+        return STATUS_OK;
     if (!(stream = witness_stream(node, publish->stream)))
         return STATUS_MEMORY;
     if (publish->sequence <= stream->last.sequence)

@@ -66,8 +66,6 @@ struct slice node_created_holder(const struct crdt_value *value);
  * if it was to be deleted at the end of a session that no longer holds it. */
 void node_created_restore(struct node *node, const struct crdt_value *present,
                           struct crdt_value *past);
-/* Gives a held key FENCE_HELD (op.h), unless it has a fencing token. */
-void node_created_fence(const struct crdt_object *object, struct crdt_order *order);
 /* Applies the task's write to `object`. Returns STATUS_OK, or the reason for refusing it. */
 enum status node_coord_apply(struct node *node, struct node_task *task, struct crdt_object *object);
 /* quorum has counted. `done` lives in the arena of this step. */

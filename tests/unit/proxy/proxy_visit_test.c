@@ -239,7 +239,7 @@ TEST_ANEW(test_a_change_at_another_peer_counts)
     assert_int_equal(proxy_rate_tell(proxy, rows), 0);
     for (unsigned i = 0; i < 2; i++)
         fetch("POST /a", "", "", "");
-    assert_int_equal(proxy_rate_tell(proxy, rows), 2); /* the URL's two slots, once each */
+    assert_int_equal(proxy_rate_tell(proxy, rows), 1); /* the URL's slot, once */
     assert_int_equal(proxy_rate_tell(proxy, rows + 1), 0);
     fetch("GET /a", "", MAX_AGE, "old"); /* from here on this is another peer */
     assert_string_equal(cached("GET /a", ""), "old");

@@ -42,45 +42,13 @@ TEST(an_empty_datagram_ends)
     assert_int_equal(wire_datagram_next(&in, &got), STATUS_END);
 }
 
-TEST(unknown_types_are_skipped)
-{
-    uint8_t packet[256];
-    struct writer out = writer_over(packet, sizeof packet);
-    write_u8(&out, 0x1f);
-    write_bytes(&out, BYTES(0x93, 0x01, 0xa1, 'x', 0x81, 0x01, 0xc0));
-    struct message ping = ping_of(1);
-    assert_int_equal(wire_datagram_append(&out, &ping), STATUS_OK);
-    write_u8(&out, 0xbf);
-    write_u8(&out, 0xc0);
-    struct reader in = reader_over(writer_done(&out));
-    struct message got;
-    assert_int_equal(wire_datagram_next(&in, &got), STATUS_OK);
-    assert_int_equal(got.kind, MESSAGE_PING);
-    assert_int_equal(wire_datagram_next(&in, &got), STATUS_END);
-}
-
-TEST(a_newer_peer_may_send_more_fields)
+TEST(a_message_has_a_known_type_and_all_its_fields)
 {
     struct message got;
-    assert_int_equal(datagram_of(BYTES(0x03, 0x94, 0x05, 0x06, 0x91, 0xc0, 0xc4, 0x00), &got),
-                     STATUS_OK);
-    assert_int_equal(got.ping_req.seq, 5);
-    assert_int_equal(got.ping_req.target, 6);
-    /* What is not understood must be whole and sound all the same. */
-    assert_int_equal(datagram_of(BYTES(0x03, 0x93, 0x05, 0x06, 0xc1), &got), STATUS_BAD);
-    assert_int_equal(datagram_of(BYTES(0x03, 0x93, 0x05, 0x06), &got), STATUS_BAD);
-}
-
-TEST(an_older_peer_may_send_fewer_fields)
-{
-    struct message got;
-    assert_int_equal(datagram_of(BYTES(0x01, 0x92, 0x05, 0x06), &got), STATUS_OK);
-    assert_int_equal(got.ping.seq, 5);
-    assert_int_equal(got.ping.target, 6);
-    assert_int_equal(got.ping.cookie, 0);
-    assert_int_equal(datagram_of(BYTES(0x01, 0x90), &got), STATUS_OK);
-    assert_int_equal(got.kind, MESSAGE_PING);
-    assert_int_equal(got.ping.seq, 0);
+    assert_int_equal(datagram_of(BYTES(0x03, 0x92, 0x05, 0x06), &got), STATUS_OK);
+    assert_int_equal(datagram_of(BYTES(0x1f, 0x92, 0x05, 0x06), &got), STATUS_BAD);
+    assert_int_equal(datagram_of(BYTES(0x03, 0x93, 0x05, 0x06, 0x07), &got), STATUS_BAD);
+    assert_int_equal(datagram_of(BYTES(0x03, 0x91, 0x05), &got), STATUS_BAD);
 }
 
 TEST(a_body_that_is_no_array_is_bad)
@@ -94,12 +62,9 @@ TEST(a_body_that_is_no_array_is_bad)
 
 TEST(stream_messages_are_not_taken_from_datagrams)
 {
-    for (size_t i = 0; i < SAMPLE_COUNT; i++) {
-        struct message got;
-        bool is_allowed = (sample_layouts[i].carriers & WIRE_CARRIER_DATAGRAM) != 0;
-        assert_int_equal(datagram_of(BYTES((uint8_t)sample_layouts[i].id, 0x90), &got),
-                         is_allowed ? STATUS_OK : STATUS_BAD);
-    }
+    struct message got;
+    assert_int_equal(datagram_of(BYTES(MESSAGE_SWEPT, 0x91, 0x01), &got), STATUS_BAD);
+    assert_int_equal(datagram_of(BYTES(MESSAGE_CAST, 0x91, 0x01), &got), STATUS_OK);
 }
 
 TEST(a_bad_message_ends_the_datagram_for_ever)

@@ -84,6 +84,19 @@ TEST(each_field_keeps_its_bound_and_type)
     }
 }
 
+/* Writes an integer field, or the shortest value of any other. */
+static void write_field(struct writer *out, const struct sample_field *field, uint64_t number)
+{
+    static const uint8_t zeros[NODE_ID_SIZE];
+
+    if (sample_is_integer(field)) {
+        write_number(out, number);
+        return;
+    }
+    write_u8(out, 0xc4);
+    write_sized8(out, slice_of(zeros, field->type == SAMPLE_BYTES ? 0 : sample_bound(field)));
+}
+
 /* The same bounds hold in a datagram's array. */
 TEST(each_field_of_a_datagram_keeps_its_bound)
 {
@@ -99,12 +112,9 @@ TEST(each_field_of_a_datagram_keeps_its_bound)
                 uint8_t packet[512];
                 struct writer out = writer_over(packet, sizeof packet);
                 write_u8(&out, (uint8_t)layout->id);
-                write_u8(&out, (uint8_t)(0x90 + j + 1));
-                for (size_t k = 0; k < j; k++) {
-                    assert_true(sample_is_integer(&layout->fields[k]));
-                    write_number(&out, 0);
-                }
-                write_number(&out, bound + above);
+                write_u8(&out, (uint8_t)(0x90 + layout->field_count));
+                for (size_t k = 0; k < layout->field_count; k++)
+                    write_field(&out, &layout->fields[k], k == j ? bound + above : 0);
                 struct message message;
                 assert_int_equal(datagram_of(packet, out.size, &message),
                                  above ? STATUS_BAD : STATUS_OK);

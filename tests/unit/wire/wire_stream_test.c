@@ -35,16 +35,10 @@ TEST(keys_must_ascend)
     assert_int_equal(got.ping_req.seq, 0);
 }
 
-TEST(unknown_keys_are_skipped)
+TEST(unknown_keys_are_refused)
 {
     struct message got;
-    unsigned type = MESSAGE_PING_REQ;
-    assert_int_equal(stream_of(type, BYTES(0x83, 1, 5, 2, 6, 31, 0x92, 0xc0, 0xa1, 'x'), &got),
-                     STATUS_OK);
-    assert_int_equal(got.ping_req.target, 6);
-    assert_int_equal(stream_of(type, BYTES(0x82, 1, 5, 0xcd, 0x12, 0x34, 0x80), &got), STATUS_OK);
-    assert_int_equal(stream_of(type, BYTES(0x82, 1, 5, 31, 0xc1), &got), STATUS_BAD);
-    assert_int_equal(stream_of(type, BYTES(0x82, 1, 5, 31), &got), STATUS_BAD);
+    assert_int_equal(stream_of(MESSAGE_PING_REQ, BYTES(0x82, 1, 5, 3, 6), &got), STATUS_BAD);
 }
 
 TEST(trailing_bytes_are_refused)
@@ -64,12 +58,12 @@ TEST(a_body_is_one_map)
     assert_int_equal(stream_of(MESSAGE_PING_REQ, BYTES(0xc4, 0), &got), STATUS_BAD);
 }
 
-TEST(unknown_types_are_unsupported)
+TEST(unknown_types_are_refused)
 {
     struct message got;
-    assert_int_equal(stream_of(0x5f, BYTES(0x80), &got), STATUS_UNSUPPORTED);
-    assert_int_equal(stream_of(0, BYTES(0x80), &got), STATUS_UNSUPPORTED);
-    assert_int_equal(stream_of(256 + MESSAGE_PING, BYTES(0x80), &got), STATUS_UNSUPPORTED);
+    assert_int_equal(stream_of(0x5f, BYTES(0x80), &got), STATUS_BAD);
+    assert_int_equal(stream_of(0, BYTES(0x80), &got), STATUS_BAD);
+    assert_int_equal(stream_of(256 + MESSAGE_PING, BYTES(0x80), &got), STATUS_BAD);
     assert_int_equal(got.kind, MESSAGE_NONE);
 }
 

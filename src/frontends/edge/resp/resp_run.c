@@ -310,7 +310,7 @@ static void run_on(struct resp_call *call, struct resp_run *run, struct slice re
 /* Takes a reply while a key is being copied. After the last one the script continues. */
 static void run_fetched(struct resp_call *call, struct resp_run *run, struct slice reply)
 {
-    if (resp_run_fetched(call, run, reply) && run_want(call, run, &reply) == RESP_DONE)
+    if (resp_run_fetched(run, reply) && run_want(call, run, &reply) == RESP_DONE)
         run_on(call, run, reply);
 }
 

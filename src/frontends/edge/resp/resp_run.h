@@ -158,7 +158,7 @@ bool resp_run_note(struct resp_run *run, struct run_key *key, struct slice reply
 enum resp_verdict resp_run_on_copy(struct resp_run *run, struct slice *reply);
 /* resp_run_fetched takes the reply to such a step; none if it failed. False: run->step is the next
  * question. True: the script's command is to be looked at again. */
-bool resp_run_fetched(const struct resp_call *call, struct resp_run *run, struct slice reply);
+bool resp_run_fetched(struct resp_run *run, struct slice reply);
 /* resp_run_compact shortens long lists of writes when a script has ended. */
 void resp_run_compact(struct resp_run *run);
 

@@ -147,7 +147,7 @@ static uint64_t copy_time(struct slice reply)
                : 0;
 }
 
-bool resp_run_fetched(const struct resp_call *call, struct resp_run *run, struct slice reply)
+bool resp_run_fetched(struct resp_run *run, struct slice reply)
 {
     struct run_key *key = &run->keys[run->asked];
     const uint8_t *line_end = reply.size > 0 ? memchr(reply.data, '\n', reply.size) : NULL;
