@@ -202,9 +202,7 @@ static inline bool space_is_together(const struct space_settings *settings)
     return settings->placement >= PLACEMENT_PREFERRED;
 }
 
-/* Returns the quota and the eviction policy as the one number that a record has for them. Older
- * peers thus store and forward a policy unchanged. They read it as a quota that is never reached.
- */
+/* Returns the quota and the eviction policy as the one number that a record has for them. */
 #define SPACE_QUOTA_EVICTS (UINT64_C(1) << 63)
 #define SPACE_QUOTA_TTL_ONLY (UINT64_C(1) << 62) /* a quota with eviction is below this */
 /* A policy other than LRU also puts 0x39, 0x3a or 0x3b above a quota of these bits. */

@@ -88,13 +88,15 @@ TEST(each_field_keeps_its_bound_and_type)
 static void write_field(struct writer *out, const struct sample_field *field, uint64_t number)
 {
     static const uint8_t zeros[NODE_ID_SIZE];
+    uint8_t size = field->type == SAMPLE_BYTES ? 0 : (uint8_t)sample_bound(field);
 
     if (sample_is_integer(field)) {
         write_number(out, number);
         return;
     }
     write_u8(out, 0xc4);
-    write_sized8(out, slice_of(zeros, field->type == SAMPLE_BYTES ? 0 : sample_bound(field)));
+    write_u8(out, size);
+    write_bytes(out, zeros, size);
 }
 
 /* The same bounds hold in a datagram's array. */
