@@ -119,7 +119,7 @@ static const struct cli_command commands[] = {
      "restore keys that are in a backup but missing from the cluster",
      "gossamer restore /backup/monday.gossamer",
      OPTION(NS) | OPTION(KEY) | OPTION(PREFIX) | OPTION(REPLACE) | OPTION(YES) | OPTION(KEY_FILE) |
-         OPTION(DATA_ONLY),
+         OPTION(DATA_ONLY) | OPTION(FORCE),
      1, 2, cli_restore},
     {"backups show", "", "show the plan for daily backups, and the last verified one",
      "gossamer backups show", 0, 0, 0, cli_plan_show},

@@ -63,6 +63,9 @@ int cli_secret_begin(const struct cli *cli)
 {
     const char *path = cli->options[OPTION_SAVE];
 
+    /* These lists may include password hashes, header values and the URLs of checks. */
+    if (cli->is_json && (cli->command->run == cli_routes || cli->command->run == cli_services))
+        (void)secret_protect(STDOUT_FILENO);
     if (!cli_secret_is_printed(cli))
         return path ? cli_fail(CLI_USAGE, NULL, "with these options, there is no secret to --save")
                     : CLI_DONE;

@@ -278,11 +278,13 @@ def test_a_restore_brings_the_locks_to_another_cluster(c):
     for at in objects:
         c.s3.put_object_retention(**at, Retention={"Mode": "COMPLIANCE", "RetainUntilDate": until})
     assert listed() == before
-    c.tool("backup", str(c.folder / "moved.backup"))
+    c.tool("backups", "keygen", "--save", key := c.folder / "moved.key")
+    archive = (c.folder / "moved.backup", "--key-file", key)
+    c.tool("backup", *archive)
     with second_cluster(c, "new") as (peer, _, new):
-        assert b"not locked" in c.tool("restore", str(c.folder / "moved.backup"), "--key",
-                                       "moved/k", port=peer.http).stderr
-        c.tool("restore", str(c.folder / "moved.backup"), port=peer.http)
+        assert b"not locked" in c.tool("restore", *archive, "--key", "moved/k",
+                                       port=peer.http).stderr
+        c.tool("restore", *archive, "--replace", port=peer.http)
         for at, body in zip(objects, (BIG, b"foreign", BIG, b"old"), strict=True):
             found = new.get_object(**at)
             assert (found["ObjectLockRetainUntilDate"], found["Body"].read()) == (until, body)

@@ -62,6 +62,7 @@ int cli_archive_verify(const struct cli *cli, struct cli_backup_source *source,
         while ((status = chain_next(&chain, &kind, &bytes)) == STATUS_OK) {
             if (kind == ARCHIVE_HEADER && !source->header)
                 source->header = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
+            source->is_torn |= kind == ARCHIVE_TORN;
             visit(context, kind, bytes);
         }
     if (status != STATUS_END)
@@ -72,6 +73,11 @@ int cli_archive_verify(const struct cli *cli, struct cli_backup_source *source,
     else if (!verify_has_own_name(cli, source))
         code = cli_fail(CLI_FAILURE, "name an archive that `gossamer backup --list` shows",
                         "%s was replaced by another backup", source->path);
+    else if (source->is_torn && !cli->options[OPTION_FORCE])
+        code = cli_fail(cli->options[OPTION_VERIFY] ? CLI_PARTIAL : CLI_CONFLICT,
+                        "use another backup, or restore this one with --force",
+                        "%s may contain part of a transaction, because clocks were wrong",
+                        source->path);
     else
         verify_warn_of_loss(cli, source->header);
     source->totals = chain.totals;

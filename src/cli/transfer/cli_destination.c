@@ -326,15 +326,12 @@ static int series_check_plain(const struct destination *destination,
     return code;
 }
 
-/* Returns the header of an archive, or NULL if it cannot be read. */
-static json_t *entry_header(const struct destination *destination,
-                            const struct destination_entry *entry, const uint8_t *key)
+json_t *destination_header(const char *path, const uint8_t *key)
 {
-    char path[ARCHIVE_PATH_MAX];
     enum archive_kind kind = ARCHIVE_PARENT;
     struct archive archive;
     struct slice bytes = SLICE_NONE;
-    bool is_read = archive_open(&archive, entry_path(destination, entry, path), key);
+    bool is_read = archive_open(&archive, path, key);
     json_t *header = NULL;
 
     while (is_read && kind == ARCHIVE_PARENT)
@@ -343,6 +340,14 @@ static json_t *entry_header(const struct destination *destination,
         header = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
     archive_close(&archive);
     return header;
+}
+
+static json_t *entry_header(const struct destination *destination,
+                            const struct destination_entry *entry, const uint8_t *key)
+{
+    char path[ARCHIVE_PATH_MAX];
+
+    return destination_header(entry_path(destination, entry, path), key);
 }
 
 /* Returns whether a file holds another archive than its name says. That archive's ancestors are

@@ -37,6 +37,8 @@ bool destination_is_path(const char *path);
 bool destination_has_id(const char *path, const char *id);
 /* destination_is_member returns whether a file has the name of an archive in a series. */
 bool destination_is_member(const char *path);
+/* destination_header returns the header of an archive, or NULL if it cannot be read. */
+json_t *destination_header(const char *path, const uint8_t *key);
 /* destination_before finds the newest complete backup that precedes the archive `name` in its
  * series. False: there is none. */
 bool destination_before(const struct destination *destination, const char *name,

@@ -254,8 +254,9 @@ static int restore_drive(struct restore *restore, bool has_op)
     return code == CLI_DONE ? cli_flow_report(flow) : code;
 }
 
-/* Returns whether a policy or lifecycle rules are left out. They may have been removed on purpose,
- * and could expose or delete newer objects, so they need --replace except in a new cluster. */
+/* Returns whether a policy, CORS or lifecycle rules are left out. They may have been removed on
+ * purpose, and could expose or delete newer objects, so they need --replace except in a new
+ * cluster. */
 static bool restore_keeps_rules(struct restore *restore, const struct row *row)
 {
     static struct crdt_object object;
@@ -286,7 +287,8 @@ static bool restore_leaves_out(void *context, const struct row *row)
             (void)json_object_setn_new(restore->left_out, ns, row->ns.size, json_true());
         return true;
     }
-    if ((space || !restore->gives_access) && file_key_is_rules(row->name))
+    if ((space || !restore->gives_access) &&
+        (file_key_is_rules(row->name) || slice_equal(row->name, slice_text(FILE_CORS_KEY))))
         return restore_keeps_rules(restore, row);
     return restore->listeners.is_in_place && cli_listeners_take(&restore->listeners, row);
 }

@@ -91,3 +91,35 @@ TEST(test_U10_a_rollback_keeps_a_member_that_had_no_root_yet)
     assert_is_set(net);
     net_delete(net);
 }
+
+/* The newer row comes from a second cluster, and enters at each peer in turn. */
+TEST(test_a_row_of_another_cluster_overwrites_nothing)
+{
+    struct net *ours = history_net(), *theirs = history_net();
+
+    net_run(theirs, 5000);
+    for (unsigned i = 0; i < 2; i++) {
+        const char *ns = HISTORY_SPACES[i];
+        struct op op = {.kind = OP_RESTORE, .restore.is_foreign = true};
+        struct writer out = writer_over(body, sizeof(body));
+        struct blob *row;
+
+        history_put(ours, ns, "k", "ours");
+        history_put(theirs, ns, "k", "theirs");
+        net_run(theirs, 200);
+        row = history_row(theirs, ns, slice_text("k"));
+        row_write(&out, &(struct row){slice_text(ns), slice_text("k"), blob_slice(row)});
+        blob_drop(&row);
+        op.restore.rows = writer_done(&out);
+        for (unsigned peer = 0; peer < 4; peer++) {
+            op.restore.is_foreign = peer < 3; /* the last attempt shows that the row is newer */
+            assert_int_equal(net_do(ours, peer % 3, &op)->status, STATUS_OK);
+            net_run(ours, 200);
+            row = history_row(ours, ns, slice_text("k"));
+            assert_int_equal(memmem(row->data, row->size, "theirs", 6) != NULL, peer == 3);
+            blob_drop(&row);
+        }
+    }
+    net_delete(ours);
+    net_delete(theirs);
+}
