@@ -3,6 +3,7 @@
 #include "hash.h"
 #include <sodium.h>
 #include <strings.h>
+#include "date.h"
 #include "edge_api_impl.h"
 #include "digest.h"
 
@@ -112,11 +113,22 @@ static bool edge_kv_return(struct edge_call *call)
     return choice != -2;
 }
 
+static bool edge_kv_expiry_read(struct edge_call *call, struct slice text, bool has_ttl)
+{
+    struct op_kv *kv = &call->op->kv;
+
+    if (has_ttl || !date_read_rfc3339(text, &kv->expires_ms) || kv->expires_ms == 0)
+        return edge_refuse(call->fault, PROBLEM_BAD_REQUEST,
+                           "`expires` must be a time such as 2026-11-21T10:00:00Z, without `ttl`");
+    kv->ttl_ms = kv->expires_ms > call->edge->wall_ms ? kv->expires_ms - call->edge->wall_ms : 1;
+    return true;
+}
+
 /* What a body is stored with: how long, and its fields. */
 static bool edge_kv_meta(struct edge_call *call)
 {
     static const uint8_t keep[] = {META_KEEP, 0, 0};
-    struct slice ttl, mark;
+    struct slice ttl, expires, mark;
     bool has_ttl = edge_query_get(call, "ttl", &ttl);
     int headers = edge_query_choice(call, "headers", "keep");
 
@@ -125,6 +137,8 @@ static bool edge_kv_meta(struct edge_call *call)
     else if (has_ttl && slice_equal(ttl, slice_text("keep")))
         call->op->kv.expires_ms = OP_EXPIRES_KEPT;
     else if (!edge_query_ttl(call, &call->op->kv.ttl_ms))
+        return false;
+    if (edge_query_get(call, "expires", &expires) && !edge_kv_expiry_read(call, expires, has_ttl))
         return false;
     mark = edge_call_copy(call, slice_of(keep, headers == 0 ? sizeof(keep) : 0));
     if (headers == -2 || !edge_meta_encode(call, &call->slot->meta))
