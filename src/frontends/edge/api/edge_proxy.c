@@ -240,7 +240,8 @@ static struct slice proxy_without_dot(struct slice host)
 }
 
 /* Returns the route that serves the host and path of `route` so far, or NULL. A wildcard route
- * counts only if it has the same service or `route` takes over only a path. */
+ * counts only if it has the same service, which two sites do not, or if `route` takes over only a
+ * path. */
 static const struct catalog_instance *proxy_serving(const struct edge_call *call,
                                                     const struct route *route)
 {
@@ -256,7 +257,8 @@ static const struct catalog_instance *proxy_serving(const struct edge_call *call
         size_t rank = (is_same ? ROUTE_TEXT_MAX + 1 : pattern.size) << 16 | known.path.size;
 
         if (rank > best && proxy_path_covers(known.path, route->path) &&
-            (is_same || (route->port == 0 && route_host_matches(pattern, host) &&
+            (is_same || (route->port == 0 && route->deployment.size == 0 &&
+                         route_host_matches(pattern, host) &&
                          (route->path.size > 1 ||
                           service_name_compare(known.service, route->service) == 0)))) {
             found = catalog_route(catalog, i);
