@@ -73,6 +73,7 @@ struct effect {
         struct {
             uint64_t number;
             struct slice target;  /* http:// or https:// URL; without "//": host:port, of TCP */
+            struct slice service; /* whose instance is checked */
             struct slice method;  /* HTTP; empty: GET */
             struct slice headers; /* HTTP: lines "name: value\r\n" */
             uint32_t timeout_ms;

@@ -29,6 +29,7 @@
 #include "net/host_conn.h"
 #include "net/host_dns.h"
 #include "net/host_link.h"
+#include "net/host_ports.h"
 #include "net/host_resolve.h"
 #include "net/host_tls.h"
 #include "net/host_udp.h"
@@ -243,6 +244,7 @@ static int host_start_services(struct host *host)
     host->checks = host_checks_open(&(struct host_check_config){.loop = host->loop,
                                                                 .catalog = node_catalog(host->node),
                                                                 .config = host->config,
+                                                                .ports = host->ports,
                                                                 .done = host_step_callback,
                                                                 .context = host});
     host->services = host_services_open(host);
@@ -284,6 +286,8 @@ static int host_start(struct host *host, struct host_sockets *sockets, char *tok
     host_setup_names(host, &host->log.peer, &machine);
     host_tell(host, sockets);
     exit = host_start_node(host, sockets);
+    if (exit == HOST_EXIT_OK && !(host->ports = host_ports_open(host, sockets)))
+        exit = HOST_EXIT_FAILURE;
     if (exit == HOST_EXIT_OK)
         exit = host_certs_open(host, sockets);
     if (exit == HOST_EXIT_OK)
@@ -306,6 +310,7 @@ static void host_end(struct host *host)
     host_tls_close(host->certs);
     host_resolve_cancel(host->resolve);
     host_checks_close(host->checks);
+    host_ports_close(host->ports);
     host_scale_close(host->scale);
     host_otlp_close(host->otlp);
     host_flow_close(host);

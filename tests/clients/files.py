@@ -855,7 +855,7 @@ def test_a_redis_copy_skips_a_large_file_and_its_chunks(c):
 
 
 def test_sql_neither_reads_chunks_nor_omits_a_file_that_has_them(c):
-    c.tool("namespaces", "set", "queried", "conflict=strong", "history=1h")
+    c.tool("namespaces", "set", "queried", "bucket=true", "history=1h")
     c.tool("index", "add", "queried", "city")
     document = b'{"city": "Oslo", "total": 1}'
     c.s3.put_object(Bucket="queried", Key="whole", Body=document)

@@ -24,6 +24,7 @@
 #include "ensure.h"
 #include "host_grpc.h"
 #include "list.h"
+#include "net/host_ports.h"
 #include "net/host_reach.h"
 #include "net/host_socket.h"
 #include "os/host_file_decode.h"
@@ -83,7 +84,9 @@ struct host_check {
     size_t replied; /* bytes of `reply` */
     uint8_t reply[REPLY_MAX];
     size_t taken;           /* bytes of the body that came */
-    struct address refused; /* family 0: none was */
+    struct address refused; /* an address that the check may not reach, */
+    const char *refusal;    /* and why; NULL: there was none */
+    char service[SERVICE_NAME_MAX + 1];
     char error[CURL_ERROR_SIZE];
     enum health health;
     size_t size;
@@ -93,16 +96,23 @@ struct host_check {
 static curl_socket_t check_on_open(void *context, curlsocktype purpose, struct curl_sockaddr *to)
 {
     struct host_check *check = context;
+    const struct host_check_config *config = &check->checks->config;
     struct sockaddr_storage storage = {0};
+    const char *refusal = NULL;
     struct address address;
 
     (void)purpose;
     memcpy(&storage, &to->addr, to->addrlen < sizeof storage ? to->addrlen : sizeof storage);
     address = host_socket_from(&storage);
-    if (!check->checks->config.catalog ||
-        host_may_reach(check->checks->config.config, check->checks->config.catalog, &address))
+    if (config->catalog && !host_may_reach(config->config, config->catalog, &address))
+        refusal = "is not a machine of this cluster, and is not in services.check_networks of the "
+                  "peer that runs the check";
+    else if (config->ports)
+        refusal = host_ports_refusal(config->ports, slice_text(check->service), &address);
+    if (!refusal)
         return socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
     check->refused = address;
+    check->refusal = refusal;
     return CURL_SOCKET_BAD;
 }
 
@@ -220,11 +230,9 @@ static void check_judge(struct host_check *check, CURLcode result)
     check->health = HEALTH_CRITICAL;
     if (result == CURLE_WRITE_ERROR && check->taken > BODY_MAX)
         result = CURLE_OK;
-    if (result != CURLE_OK && check->refused.family != 0) {
-        snprintf(text, sizeof text,
-                 "%s is not a machine of this cluster, and is not in services.check_networks of "
-                 "the peer that runs the check",
-                 address_format(&check->refused, address));
+    if (result != CURLE_OK && check->refusal) {
+        snprintf(text, sizeof text, "%s %s", address_format(&check->refused, address),
+                 check->refusal);
         check_say(check, text);
     } else if (result != CURLE_OK) {
         check_say(check, check->error[0] != 0 ? check->error : curl->easy_strerror(result));
@@ -353,6 +361,8 @@ static void check_set(struct host_check *check, const struct effect *effect, str
     if (asprintf(&url, "%s%.*s", check->is_tcp ? "http://" : "", (int)target.size, target.data) < 0)
         url = NULL;
     snprintf(name, sizeof name, "%.*s", (int)method.size, method.data);
+    snprintf(check->service, sizeof check->service, "%.*s", (int)effect->check.service.size,
+             effect->check.service.data);
     check_set_headers(check, effect->check.headers);
 #define SET(option, value) (void)curl->easy_setopt(check->easy, CURLOPT_##option, value)
     SET(URL, url ? url : "");

@@ -9,6 +9,7 @@
 #include "effect.h"
 
 struct host_checks;
+struct host_ports;
 
 /* Hears what came of a check: exactly once for each that was begun, never during host_check_begin.
  */
@@ -19,6 +20,7 @@ struct host_check_config {
     const struct catalog *catalog;    /* checks reach the machines of its peers; NULL: they reach
                                          everything, for only our own files say where */
     const struct host_config *config; /* services.check_networks, as it is at each check */
+    struct host_ports *ports;         /* NULL: no check belongs to an application */
     host_checked *done;
     void *context;
 };

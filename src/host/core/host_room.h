@@ -47,6 +47,7 @@ struct host_services;
 struct host_collector;
 struct host_order;
 struct host_otlp;
+struct host_ports;
 struct host_scale;
 struct host_tls;
 
@@ -81,6 +82,7 @@ struct host {
     struct host_tls *certs;       /* of the proxy; NULL likewise */
     struct host_resolve *resolve; /* the lookup of the seeds; NULL: none is running */
     struct host_checks *checks;
+    struct host_ports *ports;
     struct host_flow *flows; /* those that the daemon itself runs */
     uint64_t flow_serial;    /* counts their ops */
     struct host_services *services;

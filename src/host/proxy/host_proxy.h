@@ -167,6 +167,8 @@ struct host_proxy_server {
     struct host_proxy_timed timed;
     struct host_proxy *proxy;
     struct proxy_target *target;
+    struct address to;      /* family 0: it is not a connection to an instance */
+    uint64_t ports_version; /* when `to` was last found to be allowed (host_ports.h) */
     struct host_backend backend;
     struct host_h2_call call;
     struct host_proxy_client *client; /* NULL: it waits */

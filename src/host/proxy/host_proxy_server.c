@@ -9,6 +9,7 @@
 
 #include "host_proxy.h"
 #include "net/host_conn.h"
+#include "net/host_ports.h"
 #include "net/host_reach.h"
 #include "net/host_socket.h"
 #include "net/host_tls.h"
@@ -45,6 +46,18 @@ void host_proxy_server_free(struct host_proxy_server *server, enum proxy_outcome
     free(server);
 }
 
+/* Returns why the connection must not be used for the service of its instance, or NULL. */
+static const char *server_refusal(struct host_proxy_server *server)
+{
+    struct host *host = server->proxy->host;
+    const struct catalog_instance *instance =
+        catalog_find(node_catalog(host->node), server->target->home, server->target->id);
+
+    server->ports_version = host_ports_version(host->ports);
+    return instance ? host_ports_refusal(host->ports, instance->service.name, &server->to)
+                    : "has been removed";
+}
+
 /* Begins to connect; what fails at once is told when the loop comes to it. False: `why`. */
 static bool server_connect(struct host_proxy_server *server, const struct address *to,
                            const char **why)
@@ -62,6 +75,9 @@ static bool server_connect(struct host_proxy_server *server, const struct addres
         return false;
     *why = "is this peer itself";
     if (host_proxy_is_self(proxy, to))
+        return false;
+    server->to = *to;
+    if ((*why = server_refusal(server)))
         return false;
     *why = "cannot be reached: this peer is out of file descriptors";
     fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -158,7 +174,10 @@ static struct host_proxy_server *server_idle(struct proxy_target *target,
     list_each_safe (struct host_proxy_server, server, &target->idle, in_idle) {
         if (!host_backend_matches(&server->backend, options))
             continue;
-        if (!is_careful || host_backend_is_quiet(server)) {
+        if ((server->to.family == 0 ||
+             server->ports_version == host_ports_version(server->proxy->host->ports) ||
+             !server_refusal(server)) &&
+            (!is_careful || host_backend_is_quiet(server))) {
             list_remove(&server->in_idle);
             host_proxy_wait(server->proxy, &server->timed, PROXY_WAITS);
             return server;

@@ -457,6 +457,7 @@ static void check_look(struct node *node, const struct catalog_instance *instanc
         check->asked = 0; /* its answer is nobody's, and it is made again */
     effect->check.number = services->number;
     effect->check.target = check_target(node, instance, said);
+    effect->check.service = effects_copy(node->fx, instance->service.name);
     effect->check.method = effects_copy(node->fx, said->method);
     effect->check.headers = effects_copy(node->fx, said->headers);
     effect->check.timeout_ms = said->timeout_ms;
