@@ -315,7 +315,7 @@ uint64_t host_ports_version(const struct host_ports *ports)
     const struct node *node = ports->host->node;
 
     return catalog_changed(node_catalog(node), SLICE_NONE) + ports->resolutions +
-           tokens_digest(node_tokens(node));
+           tokens_version(node_tokens(node));
 }
 
 /* --- opening and closing */

@@ -5,6 +5,7 @@
 
 #include "host_world.h"
 
+#include "net/host_ports.h"
 #include "proxy/host_proxy.h"
 
 #define INSTANCES 2u
@@ -79,6 +80,7 @@ FIXTURE(proxy_open_world)
     }
     sockets.proxy_fd[0] = host_socket_open(&any, SOCK_STREAM, &proxy_at);
     sockets.proxy[0] = proxy_at;
+    world.ports = host_ports_open(&world, &sockets);
     assert_true(host_proxy_open(&world, &sockets));
     return 0;
 }
@@ -86,6 +88,7 @@ FIXTURE(proxy_open_world)
 FIXTURE(proxy_close_world)
 {
     host_proxy_close(world.proxy);
+    host_ports_close(world.ports);
     catalog_delete(world_catalog);
     for (unsigned i = 0; i < INSTANCES; i++)
         close(instances[i]);

@@ -181,6 +181,13 @@ bool node_is_together(const struct node *node, struct slice ns)
     return false;
 }
 
+enum bucket_mark node_bucket_mark(const struct node *node, struct slice ns)
+{
+    (void)node;
+    (void)ns;
+    return BUCKET_NO;
+}
+
 bool node_http_at(const struct node *node, uint32_t index, struct address *http)
 {
     (void)node;
