@@ -90,7 +90,8 @@ static bool factor_prefers_together(const struct node *node)
 }
 
 /* Completes `own` with the placement that the namespace will have, and with what that implies. A
- * placement that is only a default yields wherever a `spread` namespace would allow more.
+ * placement that is only a default yields to another `conflict`, and to the `replicas` of a new
+ * namespace.
  *   NOT_OWNER   the cluster has cells, or no classes
  *   ONE_ORDER   the namespace would be `together`, but not strong */
 static enum status factor_placement(const struct node *node, struct slice ns, bool is_empty,
@@ -111,9 +112,8 @@ static enum status factor_placement(const struct node *node, struct slice ns, bo
     is_foreign = !was_together && !node_together_inherits(node) &&
                  place_replicas_planned(node->place, place_class_together(node->place)) != usual;
     if (own->placement == PLACEMENT_PREFERRED &&
-        (status != STATUS_OK || is_eventual || is_foreign ||
-         !factor_prefers_together(node) ||
-         (is_empty && own->set & SPACE_REPLICAS &&
+        (status != STATUS_OK || is_eventual || is_foreign || !factor_prefers_together(node) ||
+         (is_empty && !was_together && own->set & SPACE_REPLICAS &&
           !factor_is_settled_at(node, place_class_together(node->place), own->replicas)))) {
         own->placement = PLACEMENT_SPREAD;
         status = STATUS_OK;

@@ -98,7 +98,7 @@ TEST(test_the_log_keeps_its_owners_without_a_namespace)
     net_delete(net);
 }
 
-TEST(test_only_a_default_placement_yields_to_other_settings)
+TEST(test_only_a_default_placement_yields_to_another_conflict)
 {
     struct net *net = net_formed(3, 3);
 
@@ -112,10 +112,8 @@ TEST(test_only_a_default_placement_yields_to_other_settings)
     assert_int_equal(shown(net, "a").placement, PLACEMENT_SPREAD);
     assert_int_equal(shown(net, "a").conflict, CONFLICT_LWW);
     assert_int_equal(set(net, "b", PREFERRED), STATUS_OK);
-    assert_int_equal(set(net, "b", REPLICAS(1)), STATUS_OK);
-    assert_int_equal(shown(net, "b").placement, PLACEMENT_SPREAD);
-    assert_int_equal(shown(net, "b").conflict, CONFLICT_STRONG);
-    assert_int_equal(shown(net, "b").replicas, 1);
+    assert_int_equal(set(net, "b", REPLICAS(1)), STATUS_MISMATCH);
+    assert_int_equal(shown(net, "b").placement, PLACEMENT_PREFERRED);
     net_delete(net);
 }
 
