@@ -92,7 +92,7 @@ TEST(test_the_life_of_a_job)
            0, "true");
     expect("gossamer cron s/life" EACH_SECOND "-- true", 4, "--zone Asia/Tokyo --max-delay 60s");
     second = spawn("log", "exec gossamer cron s/life '*/2 * * * * *' --replace -- true");
-    await("gossamer cron list s/li | grep ' UTC '");
+    await("gossamer cron list s/li | grep '[*]/2 .* Asia/Tokyo'");
     assert_int_equal(proc_end(second, SIGTERM), 0);
     await("rm -f life; gossamer cron list -o json | jq -e '.jobs[0] | .next % 2 == 0'");
     await("test -e life");

@@ -171,21 +171,28 @@ static bool cron_probe(struct cron *cron)
     return status != 0;
 }
 
-/* Creates the job, checks that it has the wanted settings, or replaces them. */
+/* Creates the job, checks that it has the wanted settings, or replaces those that are given. */
 static bool cron_join(struct cron *cron)
 {
+    const char *const *options = cron->cli->options;
     struct cron_job *job = &cron->job, *wanted = &cron->wanted;
     struct cron_schedule schedule;
     bool is_same;
 
-    if (!cron_probe(cron) || !cron_read(cron) || cron_interpret(wanted, &schedule) != CLI_DONE)
+    if (!cron_probe(cron) || !cron_read(cron))
+        return false;
+    if (cron->etag[0] && options[OPTION_REPLACE] && !options[OPTION_ZONE])
+        memcpy(wanted->zone, job->zone, sizeof(wanted->zone));
+    if (cron->etag[0] && options[OPTION_REPLACE] && !options[OPTION_MAX_DELAY])
+        wanted->max_delay = job->max_delay;
+    if (cron_interpret(wanted, &schedule) != CLI_DONE)
         return false;
     is_same = cron->etag[0] && strcmp(job->zone, wanted->zone) == 0 &&
               memcmp(schedule.fields, cron->schedule.fields, sizeof(schedule.fields)) == 0 &&
               schedule.is_either_day == cron->schedule.is_either_day;
     if (is_same && job->max_delay == wanted->max_delay)
         return true;
-    if (cron->etag[0] && !cron->cli->options[OPTION_REPLACE]) {
+    if (cron->etag[0] && !options[OPTION_REPLACE]) {
         cron->exit_code =
             cli_fail(CLI_CONFLICT, "use the same settings, or change them with --replace",
                      "%s exists with other settings: '%s' --zone %s --max-delay %llds", cron->name,

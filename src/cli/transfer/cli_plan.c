@@ -129,6 +129,9 @@ static int plan_replace(const struct cli *cli, json_t *plan)
 
     if (!json_object_get(plan, "keep"))
         (void)json_object_set(plan, "keep", json_object_get(old, "keep"));
+    if (cli_has_text(old, "destination", cli->arguments[0]) && !getenv("AWS_ACCESS_KEY_ID"))
+        (void)json_object_update_missing(json_object_get(plan, "environment"),
+                                         json_object_get(old, "environment"));
     if (code == CLI_DONE)
         code = plan_key(cli, old, plan);
     if (code == CLI_DONE)
