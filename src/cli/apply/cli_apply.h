@@ -62,8 +62,7 @@ int cli_apply_read(struct apply *apply, struct slice bytes);
 /* Where a text appears in the file. */
 struct apply_place {
     unsigned line;
-    bool is_secret;  /* a variable that is unset or empty is an error */
-    bool is_address; /* a variable that is unset is an error */
+    bool is_secret; /* an empty variable is an error, like one that is not set */
 };
 /* cli_apply_expand replaces the environment variables in a text. The caller frees `expanded`, which
  * is a string, or NULL after an error. */

@@ -17,7 +17,6 @@ struct reading {
     unsigned line;   /* of the last scalar, for nodes that have no position of their own */
     unsigned values; /* so far */
     bool is_secret;  /* the present field may hold credentials */
-    bool is_address; /* it says which requests a route takes, or where they go */
 };
 
 static void read_locate(struct reading *in, struct fy_node *node)
@@ -98,8 +97,7 @@ static int read_pair(struct reading *in, struct fy_node_pair *pair, const char *
 
 static int read_expand(const struct reading *in, const char *text, json_t **json)
 {
-    return cli_apply_expand(
-        in->apply, (struct apply_place){in->line, in->is_secret, in->is_address}, text, json);
+    return cli_apply_expand(in->apply, (struct apply_place){in->line, in->is_secret}, text, json);
 }
 
 /* Expands the variables in a key of a mapping. `seen` has the earlier keys. */
@@ -206,9 +204,8 @@ static int read_field(struct reading *in, struct apply_entry *entry, const char 
     entry->line = entry->line > 0 ? entry->line : in->line;
     (void)json_object_set_new(entry->lines, name, json_integer(in->line));
     in->is_secret = strcmp(name, APPLY_USERS) == 0 || strcmp(name, APPLY_HEADERS) == 0;
-    in->is_address = read_is_among(name, "path", "service", "redirect");
     code = read_value(in, node, &value, 0);
-    in->is_secret = in->is_address = false;
+    in->is_secret = false;
     if (code == CLI_DONE && json_object_set(entry->fields, name, value) != 0)
         code = cli_out_of_memory();
     if (code == CLI_DONE && json_is_string(value))

@@ -118,6 +118,9 @@ int cli_apply_route_plan(const struct apply *apply, struct apply_entry *entry)
 {
     const char *id = cli_apply_text(entry, "id");
 
+    if (strchr(cli_file_text(entry->fields, "path"), '*'))
+        return cli_apply_fail(apply, cli_apply_line(entry, "path"),
+                              "* in a path is not a wildcard; /api already matches /api/x");
     if (!json_object_get(entry->fields, "id"))
         route_name(apply, entry);
     else if (id && id[0] && cli_is_ascii(id) && cli_file_is_relative(id))

@@ -64,20 +64,13 @@ static int variable_put(const struct expansion *to, const char *reference, size_
                               "the variable %s contains a line break or invalid UTF-8", name);
     if (rest != end && (!value || !value[0])) {
         fwrite(rest + 2, 1, (size_t)(end - rest - 2), to->out);
-    } else if (value ? to->place.is_secret && !value[0]
-                     : to->place.is_secret || to->place.is_address) {
+    } else if (!value || (to->place.is_secret && !value[0])) {
         return cli_apply_fail(to->apply, to->place.line,
                               "the environment variable %s is %s; export it, or write $${ for a "
                               "literal ${",
                               name, value ? "empty" : "not set");
-    } else if (value) {
-        fputs(value, to->out);
     } else {
-        fprintf(stderr,
-                "warning: %s:%u: the environment variable %s is not set, so ${%s} is used "
-                "as written\n",
-                to->apply->path, to->place.line, name, name);
-        fwrite(reference, 1, size, to->out);
+        fputs(value, to->out);
     }
     return CLI_DONE;
 }

@@ -218,15 +218,12 @@ void cli_route_warn_https(const struct cli *cli, const char *host)
 static void route_warn(const struct cli *cli, const json_t *before)
 {
     const char *service = cli->arguments[cli->argument_count - 1];
-    const char *path = cli->options[OPTION_PATH], *policy = cli->options[OPTION_POLICY];
+    const char *policy = cli->options[OPTION_POLICY];
     char url[CLI_URL_MAX];
     json_auto_t *json = NULL;
     json_t *instances;
 
     cli_route_warn_https(cli, cli->arguments[0]);
-    if (path && strchr(path, '*'))
-        fprintf(stderr,
-                "warning: * in a path is not a wildcard; `--path /api` already matches /api/x\n");
     if (cli->options[OPTION_KEY] &&
         strcmp(policy ? policy : CLI_TEXT(before, "policy"), "key") != 0)
         fprintf(stderr, "warning: --key has no effect without `--policy key`\n");
@@ -257,6 +254,9 @@ static int route_check_arguments(const struct cli *cli)
             CLI_USAGE,
             "use the Punycode form, such as xn--bcher-kva.example for b\303\274cher.example",
             "the host of a route must be ASCII");
+    if (cli->options[OPTION_PATH] && strchr(cli->options[OPTION_PATH], '*'))
+        return cli_fail(CLI_USAGE, "`--path /api` already matches /api/x; write a literal * as %2A",
+                        "* in a path is not a wildcard");
     return CLI_DONE;
 }
 

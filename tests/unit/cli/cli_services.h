@@ -33,7 +33,7 @@ static const char *const services_good[] = {
     "PATCH /v1/routes/tcp-5431 {\"service\":\"postgres\",\"tcp\":5431}",
     "PATCH /v1/routes/a-b {\"host\":\"A\",\"service\":\"a\",\"path\":\"/b\"}",
     "PATCH /v1/routes/a-b-2 {\"host\":\"a-b\",\"service\":\"b\"}",
-    "PATCH /v1/routes/b-%2A {\"host\":\"b\",\"service\":\"b\",\"path\":\"/*\",\"key\":\"X\"}",
+    "PATCH /v1/routes/b {\"host\":\"b\",\"service\":\"b\",\"key\":\"X\"}",
     "DELETE /v1/routes/any "};
 
 static inline const char *services_answer(const char *method, const char *path, const char *body)

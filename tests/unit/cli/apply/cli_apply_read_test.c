@@ -70,7 +70,7 @@ TEST(test_variables_are_expanded_once_and_other_dollars_stay)
                                "  app${APPLY_NUMBER}: {ttl: '${APPLY_UNSET:-1h}${APPLY_EMPTY}'}\n"
                                "routes:\n"
                                "- tcp: ${APPLY_NUMBER}\n"
-                               "  other: ^/(a)$ ${1} ${a.b} $$ $HOME ${APPLY_UNSET}\n"
+                               "  other: ^/(a)$ ${1} ${a.b} $$ $HOME $${APPLY_UNSET}\n"
                                "  basic_auth:\n"
                                "    u${APPLY_NUMBER}: ${APPLY_WORD}\n"
                                "    b: $2y$10$ABC$argon2id$v=19$${APPLY_WORD}${\n"
@@ -105,6 +105,7 @@ TEST(test_a_value_that_cannot_be_meant_is_refused)
         "request_headers: {Authorization: 'Bearer ${APPLY_UNSET}'}",
         "request_headers: {Authorization: Bearer $APPLY_WORD}",
         "path: /${APPLY_UNSET}",
+        "response_headers: {A: '${APPLY_UNSET}'}",
         "service: ${APPLY_UNSET}",
         "redirect: https://${APPLY_UNSET}/x",
         "quota_bytes: 1.5GB",

@@ -40,7 +40,8 @@ TEST(test_a_route_is_called_like_its_host_and_path)
     tool(&told, "route", "add", "*", "shop", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     tool(&told, "route", "add", "b", "b", "--path", "/*", "--key", "X", "--addr", stub.addr, NULL);
-    assert_has(told.err, "warning: * in a path");
+    assert_int_equal(told.code, CLI_USAGE);
+    tool(&told, "route", "add", "b", "b", "--key", "X", "--addr", stub.addr, NULL);
     assert_has(told.err, "warning: --key");
     tool(&told, "route", "remove", "any", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
