@@ -88,7 +88,51 @@ TEST(test_export_skips_a_large_collection)
     close(redis);
     expect("! g sql 'SELECT value FROM \"default\"'", "\"large\" exceeds 1 MiB");
     expect("! g export default >redis.ndjson", "skipped: large: ");
-    expect("cat redis.ndjson", "{\"key\":\"small\",\"value\":[\"a\"]}\n");
+    expect("cat redis.ndjson", "{\"key\":\"small\",\"value\":[\"a\"],\"$type\":\"list\"}\n");
+    expect("! g import redis.ndjson --ns lists", "this key was a list");
+    expect("g import redis.ndjson --ns lists --force; g get lists/small", "[\"a\"]");
+}
+
+TEST(test_a_copy_keeps_expiry_and_headers)
+{
+    expect(
+        "printf '\\x89PNG\\0' >a.png; g set from/image @a.png --ttl 1h; g set from/plain 007\n"
+        "echo '{\"key\":\"doc\",\"value\":{\"n\":1},\"$expires\":\"2999-01-01T01:00:00.123+01:00\","
+        "\"$headers\":{\"Cache-Control\":\"max-age=5\",\"Gossamer-Meta-a\":\"b, c\"}}\n"
+        "{\"key\":\"old\",\"value\":1,\"$expires\":\"2001-01-01T00:00:00Z\"}' |\n"
+        "g import - --ns from --verify; g export from | sort | tee from.ndjson",
+        "\"$expires\":\"2999-01-01T00:00:00.123Z\",\"$headers\":{\"Cache-Control\":\"max-age=5\","
+        "\"Gossamer-Meta-a\":\"b, "
+        "c\"}}\n{\"key\":\"image\",\"value_b64\":\"iVBORwA=\",\"$expires\"");
+    expect(
+        "for form in ndjson csv; do g export from -o $form | g import - --ns $form --verify\n"
+        "g export $form | sort | diff - from.ndjson; done; grep -c -e image/png -e old from.ndjson",
+        "\n1\n");
+    expect("EDITOR='sed -i s/1/2/' VISUAL= g edit from/doc; g export from | grep doc",
+           "{\"n\":2},\"$expires\":\"2999-01-01T00:00:00.123Z\"");
+    expect("echo '{\"key\":\"a\",\"value\":1,\"$headers\":{\"Host\":\"x\"}}' | g import - || true",
+           "$headers is not an object of headers");
+}
+
+TEST(test_import_overwrites_only_on_request)
+{
+    expect("printf 'key,name,price\\na,pen,9\\nb,lamp,25.50\\nc,desk,300\\nd,box,\\n' >shop.csv\n"
+           "g import shop.csv --ns shop; g import shop.csv --ns shop",
+           "4 keys already had a value");
+    expect("g set shop/a mine; g del shop/b; g import shop.csv --ns shop || echo status $?\n"
+           "g get shop/a; g get shop/b",
+           "status 4\nmine{\"key\":\"b\"");
+    expect("g import shop.csv --ns shop --replace >/dev/null; for i in scan index; do\n"
+           "g sql -o csv 'SELECT name FROM shop WHERE price > 100 OR price = 25.5 ORDER BY price'\n"
+           "g sql -o csv 'SELECT name FROM shop WHERE price = 9'\n"
+           "g index add shop price 2>/dev/null; done; g index rm shop price",
+           "name\nlamp\ndesk\nname\npen\nname\nlamp\ndesk\nname\npen\n");
+    expect("g set ids/a '{\"id\":12345678901234567890}'; g set ids/b "
+           "'{\"id\":\"1234567890123456789\"}'\n"
+           "g index add ids id; for id in \"'12345678901234567890'\" \"'1234567890123456789'\" "
+           "1234567890123456789; do g sql -o csv \"SELECT key FROM ids WHERE id = $id\"; done\n"
+           "g index rm ids id",
+           "key\na\nkey\nb\nkey\nb\n");
 }
 
 TEST(test_import_query_export)

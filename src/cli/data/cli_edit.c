@@ -125,29 +125,10 @@ int cli_editor_check(const struct cli *cli, const char *type, struct slice befor
                     error.column);
 }
 
-/* Writes the parameter for the remaining TTL of a value, by the clock of the peer. */
-static void edit_ttl(const struct cli_reply *reply, char query[40])
-{
-    const int64_t least = TTL_MIN_MS / 1000, most = TTL_MAX_MS / 1000;
-    struct tm ends = {0};
-    uint64_t now_ms;
-    int64_t left;
-
-    snprintf(query, 40, "%s", reply->status == 0 ? "" : "?ttl=none");
-    if (!strptime(reply->expires, "%Y-%m-%dT%H:%M:%S", &ends))
-        return;
-    (void)cli_reply_time(reply, &now_ms);
-    left = timegm(&ends) - (int64_t)(now_ms / 1000);
-    snprintf(query, 40, "?ttl=%llds",
-             (long long)(left < least  ? least
-                         : left > most ? most
-                                       : left));
-}
-
 int cli_rewrite(const struct cli *cli, const struct cli_request *request, const char *etag,
                 const char *done)
 {
-    char path[CLI_URL_MAX + 40], query[40] = "";
+    char path[CLI_URL_MAX + 60];
     struct cli_request asked = {.method = "HEAD", .path = path, .expected = 404};
     cli_reply_auto old = {0}, reply = {0};
     int code = CLI_DONE;
@@ -157,12 +138,12 @@ int cli_rewrite(const struct cli *cli, const struct cli_request *request, const 
         snprintf(path, sizeof(path), "%s?sibling=%.11s", request->path, etag);
         code = cli_ask_checked(cli, &asked, &old);
     }
-    if (code == CLI_DONE && old.expires[0] && old.clock[0])
-        code = cli_fail(cli_exit_of_status(503), "try again, or use another peer",
-                        "cannot keep the TTL, because the peer's clock is unconfirmed");
     if (code == CLI_DONE && old.status != 404) {
-        edit_ttl(&old, query);
-        snprintf(path, sizeof(path), "%s%s", request->path, query);
+        snprintf(path, sizeof(path), "%s%s%s", request->path,
+                 old.expires[0] ? "?expires="
+                 : etag         ? "?ttl=none"
+                                : "",
+                 old.expires);
         asked = *request;
         asked.path = path;
         asked.fields = old.kept;

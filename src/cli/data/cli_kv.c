@@ -204,7 +204,12 @@ bool cli_value(const char *value, struct buffer *file, struct cli_request *reque
         return false;
     }
     request->body = buffer_slice(file);
-    return true;
+    /* A command before the pipe may have failed, or an unquoted variable may be empty. */
+    if (file->size > 0 || value[0] == '@')
+        return true;
+    (void)cli_fail(CLI_FAILURE, "to store an empty value, pass '' as the value",
+                   "standard input is empty; nothing was changed");
+    return false;
 }
 
 int cli_kv_put(struct cli *cli)
@@ -217,13 +222,7 @@ int cli_kv_put(struct cli *cli)
 
     if (code != CLI_DONE)
         return code;
-    if (!cli_value(value, &file, &request))
-        return CLI_FAILURE;
-    /* A command before the pipe may have failed, or an unquoted variable may be empty. */
-    if (request.body.size == 0 && strcmp(value, "-") == 0)
-        return cli_fail(CLI_USAGE, "to store an empty value, pass '' as the value",
-                        "standard input is empty; nothing was changed");
-    return kv_replace(cli, &request);
+    return cli_value(value, &file, &request) ? kv_replace(cli, &request) : CLI_FAILURE;
 }
 
 int cli_kv_del(struct cli *cli)

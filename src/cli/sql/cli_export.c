@@ -23,10 +23,42 @@ struct export
     json_t *fields;          /* maps each field name to its number, in order of appearance */
     bool has[BUILTIN_COUNT]; /* some row needs this column */
     struct slice cells[EXPORT_FIELDS_MAX]; /* the fields of the current document, by number */
-    struct buffer key, value, space;       /* for decoding */
-    unsigned long rows, skipped;
+    struct buffer key, value, meta, space; /* for decoding */
+    char expires[CLI_TIME_SIZE];           /* of the current row */
+    bool has_siblings;                     /* likewise */
+    unsigned long rows, skipped, conflicts;
     unsigned long irregular; /* objects that are exported as text */
 };
+
+/* Decodes the columns `expires` and "#meta". The headers stay empty if import would choose them. */
+static bool export_attributes(struct export *export, struct jsonscan *row,
+                              struct cli_record *record)
+{
+    struct slice meta = SLICE_NONE;
+    struct jsonscan scan;
+    char usual[64];
+
+    if (jsonscan_next(row) && row->value.size == CLI_TIME_SIZE) {
+        snprintf(export->expires, CLI_TIME_SIZE, "%.10sT%.12sZ", row->value.data + 1,
+                 row->value.data + 12);
+        record->expires = slice_text(export->expires);
+    }
+    if (jsonscan_next(row))
+        meta = cli_query_bytes(row->value, &export->meta);
+    snprintf(usual, sizeof(usual), "{\"Content-Type\":\"%s\"}", cli_record_type(record));
+    export->has_siblings = false;
+    for (bool is_open = jsonscan_open(&scan, meta, '{'); is_open && jsonscan_next(&scan);) {
+        if (slice_equal(scan.name, slice_text("\"type\"")))
+            record->type = slice_of(scan.value.data + 1, scan.value.size - 2);
+        else if (slice_equal(scan.name, slice_text("\"siblings\"")))
+            export->has_siblings = true;
+        else if (!slice_equal(scan.value, slice_text(usual)))
+            record->headers = scan.value;
+    }
+    if (record->type.size > 0 && record->headers.size == 2)
+        record->headers = SLICE_NONE;
+    return meta.data;
+}
 
 /* Decodes a row. The value of an object or array is marked as JSON if import can parse it. */
 static bool export_decode(struct export *export, struct slice row, struct cli_record *record)
@@ -44,7 +76,7 @@ static bool export_decode(struct export *export, struct slice row, struct cli_re
     record->has_binary_key = !cli_key_is_text(record->key);
     record->is_binary = !text_is_utf8(record->value);
     record->is_json = !record->is_binary && cli_objects_accepts(record->value);
-    return record->value.data;
+    return record->value.data && export_attributes(export, &scan, record);
 }
 
 static int export_ndjson(struct export *export, struct cli_record *record)
@@ -120,7 +152,7 @@ static int export_spool_open(struct export *export)
     return export_spool_failed(export);
 }
 
-static int export_spool(struct export *export, struct slice row, const struct cli_record *record)
+static int export_spool(struct export *export, struct slice row, struct cli_record *record)
 {
     enum cli_builtin column = export_column(record);
     struct jsonscan scan;
@@ -128,6 +160,8 @@ static int export_spool(struct export *export, struct slice row, const struct cl
     if (fwrite(row.data, 1, row.size, export->spool) != row.size || fputc('\n', export->spool) < 0)
         return export_spool_failed(export);
     export->has[BUILTIN_KEY_B64] |= record->has_binary_key;
+    for (enum cli_builtin i = BUILTIN_EXPIRES; i < BUILTIN_COUNT; i++)
+        export->has[i] |= cli_record_attribute(record, i)->size > 0;
     if (column == BUILTIN_COUNT)
         return export_split(export, record->value);
     export->has[column] = true;
@@ -196,7 +230,7 @@ static int export_base64(struct slice bytes)
     return is_good ? CLI_DONE : cli_out_of_memory();
 }
 
-static int export_row(struct export *export, const struct cli_record *record)
+static int export_row(struct export *export, struct cli_record *record)
 {
     enum cli_builtin column = export_column(record);
     int code = CLI_DONE;
@@ -217,6 +251,8 @@ static int export_row(struct export *export, const struct cli_record *record)
             code = export_base64(record->value);
         else if (i == column)
             cli_cell_print(record->value, CELL_TEXT, export->is_terminal);
+        else if (i >= BUILTIN_EXPIRES && cli_record_attribute(record, i)->size > 0)
+            cli_cell_print(*cli_record_attribute(record, i), CELL_TEXT, export->is_terminal);
     }
     putchar('\n');
     return code;
@@ -253,23 +289,35 @@ static int export_csv(struct export *export)
 
 /* --- the command */
 
+static void export_report(const char *what, struct slice key, const char *why)
+{
+    fputs(what, stderr);
+    cli_plain(stderr, key, false);
+    fprintf(stderr, ": %s\n", why);
+}
+
 static int export_take(void *context, struct slice row, bool is_header)
 {
     struct export *export = context;
+    json_auto_t *headers = NULL;
     struct cli_record record;
 
     if (is_header)
         return CLI_DONE;
     if (!export_decode(export, row, &record))
         return CLI_FAILURE;
-    if (!record.value.data) {
+    headers = record.headers.size > 0 ? cli_record_headers(&record) : json_null();
+    if (!record.value.data || !headers) {
         export->skipped++;
-        fputs("skipped: ", stderr);
-        cli_plain(stderr, record.key, false);
-        fputs(": tables, locks, and files or Redis collections above 1 MiB cannot be exported\n",
-              stderr);
+        export_report(
+            "skipped: ", record.key,
+            headers ? "tables, locks, and files or Redis collections above 1 MiB cannot be exported"
+                    : "a stored header is repeated or is not UTF-8");
         return CLI_DONE;
     }
+    export->conflicts += export->has_siblings;
+    if (export->has_siblings)
+        export_report("conflict: ", record.key, "only the newest of its values was exported");
     export->rows++;
     return export->spool ? export_spool(export, row, &record) : export_ndjson(export, &record);
 }
@@ -290,6 +338,9 @@ static int export_finish(void *context)
     if (export->skipped > 0)
         return cli_fail(CLI_PARTIAL, "`gossamer backup` saves keys of every type and size",
                         "skipped %lu key%s", export->skipped, export->skipped == 1 ? "" : "s");
+    if (export->conflicts > 0)
+        return cli_fail(CLI_PARTIAL, "merge them with `gossamer resolve`, and export again",
+                        "%lu of the keys had conflicting values", export->conflicts);
     return CLI_DONE;
 }
 
@@ -313,7 +364,7 @@ static int export_check_token(const struct cli *cli, const char *ns)
 int cli_export(struct cli *cli)
 {
     const char *ns = cli->arguments[0], *format = cli->options[OPTION_OUTPUT];
-    char sql[300];
+    char sql[320];
     struct cli_query query = {.sql = sql,
                               .take = export_take,
                               .finish = export_finish,
@@ -325,7 +376,7 @@ int cli_export(struct cli *cli)
 
     if (!ns[0] || strlen(ns) > 255 || strpbrk(ns, "\"/"))
         return cli_fail(CLI_USAGE, cli->command->example, "invalid namespace \"%s\"", ns);
-    snprintf(sql, sizeof(sql), "SELECT key, value FROM \"%s\"", ns);
+    snprintf(sql, sizeof(sql), "SELECT key, value, expires, \"#meta\" FROM \"%s\"", ns);
     export = calloc(1, sizeof(*export));
     if (!export)
         return cli_out_of_memory();
@@ -333,6 +384,7 @@ int cli_export(struct cli *cli)
     export->fields = json_object();
     buffer_init(&export->key, SQL_LINE_MAX);
     buffer_init(&export->value, SQL_LINE_MAX);
+    buffer_init(&export->meta, SQL_LINE_MAX);
     buffer_init(&export->space, SQL_LINE_MAX);
     if (format && strcmp(format, "csv") == 0)
         code = export_spool_open(export);
@@ -347,6 +399,7 @@ int cli_export(struct cli *cli)
     json_decref(export->fields);
     buffer_close(&export->key);
     buffer_close(&export->value);
+    buffer_close(&export->meta);
     buffer_close(&export->space);
     free(export);
     return code;

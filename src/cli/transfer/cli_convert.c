@@ -9,7 +9,6 @@
 
 #define BODY_MAX (8u << 20) /* bytes of a change, as a peer takes it */
 #define TRIES 8u            /* of a request that cannot be done now, a second each */
-#define LEAST_MS 1000       /* that a value can live */
 #define WORKERS 32u         /* keys at a time, each of which waits for disks */
 #define RAISE_AFTER 1000u   /* requests in a row that the peer accepts */
 
@@ -150,26 +149,6 @@ static int convert_made(struct convert *convert, const json_t *item,
 
 /* --- strings */
 
-/* Writes the remaining TTL as "?ttl=1500ms". False: it is too long for that parameter. */
-static bool convert_life(char path[CLI_URL_MAX], const json_t *item)
-{
-    const char *expires = cli_string(item, "expires");
-    struct tm utc = {0};
-    long ms = 0;
-    long long left = 0;
-    char text[40] = "";
-
-    if (expires && sscanf(expires, "%d-%d-%dT%d:%d:%d.%ldZ", &utc.tm_year, &utc.tm_mon,
-                          &utc.tm_mday, &utc.tm_hour, &utc.tm_min, &utc.tm_sec, &ms) == 7) {
-        utc.tm_year -= 1900;
-        utc.tm_mon -= 1;
-        left = (long long)timegm(&utc) * 1000 + ms - (long long)cli_cluster_ms();
-        snprintf(text, sizeof(text), "?ttl=%lldms", left > LEAST_MS ? left : LEAST_MS);
-    }
-    cli_url_append(path, text);
-    return left <= (long long)TTL_MAX_MS;
-}
-
 static int convert_put(struct convert *convert, const json_t *item, struct slice body,
                        const struct cli_reply *read)
 {
@@ -181,10 +160,7 @@ static int convert_put(struct convert *convert, const json_t *item, struct slice
         request.fields = read->kept;
     }
     convert_path(path, "/v1/kv/", convert->to, item);
-    if (!convert_life(path, item)) {
-        convert_leave(convert, item, "its TTL exceeds 3650 days; use `gossamer redis copy`");
-        return CLI_DONE;
-    }
+    cli_url_param(path, "expires", cli_string(item, "expires"));
     return convert_made(convert, item, &request);
 }
 
@@ -296,16 +272,6 @@ static int convert_typed(struct convert *convert, const json_t *item, const char
 
 /* --- all keys */
 
-static void convert_note_siblings(const json_t *item)
-{
-    const json_t *key = json_object_get(item, "key");
-
-    flockfile(stderr);
-    cli_plain_line(stderr, "warning: only the newest of its conflicting values is copied: ",
-                   slice_of(json_string_value(key), json_string_length(key)));
-    funlockfile(stderr);
-}
-
 static int convert_key(struct convert *convert, const json_t *item)
 {
     const char *type = cli_string(item, "type");
@@ -320,7 +286,7 @@ static int convert_key(struct convert *convert, const json_t *item)
         slice_has_prefix(slice_text(cli_string(item, "key")), slice_text("%00files/")))
         return CLI_DONE; /* a chunk of a large file, or a setting of the bucket */
     if ((!type || strcmp(type, "value") == 0) && cli_integer(item, "siblings") > 1)
-        convert_note_siblings(item);
+        convert_leave(convert, item, "only the newest of its conflicting values is copied");
     if (!type || strcmp(type, "value") == 0)
         return convert_value(convert, item);
     if (strcmp(type, "counter") == 0 || strcmp(type, "set") == 0 || strcmp(type, "map") == 0)
@@ -392,6 +358,25 @@ static int convert_keys(struct convert *convert)
     return code;
 }
 
+/* Lists the keys whose flags a token without the scope admin cannot copy. */
+static int convert_leave_flags(struct convert *convert)
+{
+    json_auto_t *json = NULL,
+                *body = json_pack("{s:s++}", "sql", "SELECT key FROM \"", convert->from,
+                                  "\" WHERE \"#meta\" ->> 'type' LIKE '%flags'");
+    struct cli_request request = {.method = "POST", .path = "/v1/sql", .json = body};
+    int code = cli_ask_json(convert->cli, &request, &json, NULL);
+    json_t *row;
+    size_t at;
+
+    json_array_foreach (json_object_get(json, "rows"), at, row) {
+        json_auto_t *item = json_pack("{s:O}", "key", json_array_get(row, 0));
+
+        convert_leave(convert, item, "its Consul flags need a token with the scope admin");
+    }
+    return code;
+}
+
 /* Values with flags come first, because a PUT would copy them without. convert_keys counts the keys
  * of both passes over the rows as already existing. */
 static int convert_all(struct convert *convert)
@@ -399,9 +384,8 @@ static int convert_all(struct convert *convert)
     struct cli_converted *rows = &convert->rows;
     int code = cli_convert_rows(convert->cli, rows);
 
-    if (rows->is_forbidden)
-        fprintf(stderr, "warning: Consul's flags are not copied, because the token lacks the scope "
-                        "admin\n");
+    if (code == CLI_DONE && rows->is_forbidden)
+        code = convert_leave_flags(convert);
     if (code == CLI_DONE)
         code = convert_keys(convert);
     if (code == CLI_DONE && rows->size_min > 0)

@@ -2,10 +2,15 @@
  * from a peer that did not write it. One thread, libcurl's multi interface: a transfer is a request
  * in flight with its connection; record i goes through peer i mod n and is verified from the next.
  * What fails for want of a quorum is tried again through the next peer. Where none takes a
- * connection any more the import ends. */
+ * connection any more the import ends.
+ *
+ * Without --replace, a write is conditional. A key that exists is read and compared, so that a
+ * retry or a second run succeeds if the key already has its record. */
 #include "cli_import.h"
 
 #include <stdlib.h>
+
+#include "date.h"
 
 #define IMPORT_TRANSFERS_MAX 256
 #define IMPORT_TRIES 8
@@ -15,9 +20,11 @@
 
 struct import_transfer {
     CURL *curl;
+    struct curl_slist *fields; /* of the request */
     uint32_t record;
     unsigned tries;
     bool is_busy, is_heard; /* heard: a peer took one of the tries */
+    bool is_reading;        /* the key is compared with the record */
     bool is_equal;          /* verify: what came so far is what was written */
     size_t at;              /* verify: bytes compared */
     char said[SAID_MAX];    /* storing: the answer, of which a refusal is told */
@@ -35,12 +42,12 @@ struct import {
     struct import_transfer transfers[IMPORT_TRANSFERS_MAX];
     unsigned transfer_count;
     CURLM *multi;
-    struct curl_slist *fields, *json_fields, *binary_fields; /* for text, JSON and other bytes */
     const char *ns;
     bool is_verify; /* the second pass */
     bool is_alone;  /* no peer takes a connection any more */
     uint32_t next;  /* first record no transfer has taken */
     uint32_t done, failed;
+    uint32_t kept;     /* failed records whose key has another value */
     uint32_t existing; /* stored records whose key already had a value */
     uint32_t repeated; /* the same, but that value may be from an earlier attempt */
     uint64_t bytes;
@@ -81,37 +88,81 @@ static const struct cli_peer *import_peer(const struct import *import,
                           import->peer_count];
 }
 
+static struct curl_slist *import_field(struct curl_slist *fields, const char *name,
+                                       const char *value)
+{
+    char line[4400];
+
+    snprintf(line, sizeof(line), "%s%s%s", name, value[0] ? ": " : ";", value); /* curl's syntax */
+    return curl_slist_append(fields, line);
+}
+
+static struct curl_slist *import_fields(const struct cli *cli, const struct cli_record *written)
+{
+    json_auto_t *headers = written ? cli_record_headers(written) : NULL;
+    struct curl_slist *fields = curl_slist_append(NULL, "Expect:");
+    char bearer[4200];
+    const char *name;
+    json_t *value;
+
+    fields = curl_slist_append(fields, "Content-Type:"); /* instead of curl's default */
+    json_object_foreach (headers, name, value)
+        fields = import_field(fields, name, json_string_value(value));
+    if (written && !cli->options[OPTION_REPLACE])
+        fields = import_field(fields, "If-None-Match", "*");
+    snprintf(bearer, sizeof(bearer), "Bearer %s", cli->token ? cli->token : "");
+    return cli->token ? import_field(fields, "Authorization", bearer) : fields;
+}
+
 static void import_send(struct import *import, struct import_transfer *transfer)
 {
     const struct cli_peer *peer = import_peer(import, transfer);
     const struct cli_record *record = &import->source.records.items[transfer->record];
+    bool has_expiry = !transfer->is_reading && record->expires.size > 0;
     char url[CLI_URL_MAX], patience[CLI_PATIENCE_MAX];
-    struct writer out = writer_over(url, sizeof(url) - 1);
+    CURL *curl = transfer->curl;
 
-    write_slice(&out, slice_text(peer->base));
-    write_slice(&out, slice_text("/v1/kv/"));
-    cli_escape(&out, slice_text(import->ns), false);
-    write_u8(&out, '/');
-    cli_escape(&out, record->key, true);
-    write_slice(&out, slice_text(cli_patience(import->cli, '?', patience)));
-    url[out.size] = 0;
+    snprintf(url, sizeof(url), "%s", peer->base);
+    cli_url_add(url, "/v1/kv/", slice_text(import->ns));
+    cli_url_add_path(url, "/", record->key);
+    if (has_expiry)
+        cli_url_add(url, "?expires=", record->expires);
+    cli_url_append(url, cli_patience(import->cli, has_expiry ? '&' : '?', patience));
     transfer->at = transfer->said_size = 0;
-    transfer->is_equal = true;
-    transfer->is_busy = true;
-    curl_easy_setopt(transfer->curl, CURLOPT_URL, url);
-    curl_easy_setopt(transfer->curl, CURLOPT_PRIVATE, record);
-    curl_easy_setopt(transfer->curl, CURLOPT_UNIX_SOCKET_PATH,
-                     peer->socket[0] ? peer->socket : NULL);
-    if (!import->is_verify) {
-        curl_easy_setopt(transfer->curl, CURLOPT_HTTPHEADER,
-                         record->is_json     ? import->json_fields
-                         : record->is_binary ? import->binary_fields
-                                             : import->fields);
-        curl_easy_setopt(transfer->curl, CURLOPT_POSTFIELDSIZE_LARGE,
-                         (curl_off_t)record->value.size);
-        curl_easy_setopt(transfer->curl, CURLOPT_POSTFIELDS, record->value.data);
+    transfer->is_equal = transfer->is_busy = true;
+    curl_slist_free_all(transfer->fields);
+    transfer->fields = import_fields(import->cli, transfer->is_reading ? NULL : record);
+    curl_easy_setopt(curl, CURLOPT_URL, url);
+    curl_easy_setopt(curl, CURLOPT_PRIVATE, record);
+    curl_easy_setopt(curl, CURLOPT_UNIX_SOCKET_PATH, peer->socket[0] ? peer->socket : NULL);
+    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, transfer->fields);
+    curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, transfer->is_reading ? "GET" : "PUT");
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION,
+                     transfer->is_reading ? import_compare : import_hear);
+    if (transfer->is_reading) {
+        curl_easy_setopt(curl, CURLOPT_HTTPGET, 1L);
+    } else {
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)record->value.size);
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, record->value.data);
     }
-    curl_multi_add_handle(import->multi, transfer->curl);
+    curl_multi_add_handle(import->multi, curl);
+}
+
+/* Returns whether a read has found the record's value and expiry, or nothing after that time. */
+static bool import_has_found(const struct import_transfer *transfer,
+                             const struct cli_record *record, long status)
+{
+    uint64_t wanted_ms = 0, found_ms = 0;
+    struct curl_header *header;
+
+    if (date_read_rfc3339(record->expires, &wanted_ms) &&
+        curl_easy_header(transfer->curl, "Gossamer-Expires", 0, CURLH_HEADER, -1, &header) ==
+            CURLHE_OK)
+        (void)date_read_rfc3339(slice_text(header->value), &found_ms);
+    if (status == 404)
+        return wanted_ms > 0 && wanted_ms <= cli_cluster_ms();
+    return status == 200 && transfer->is_equal && transfer->at == record->value.size &&
+           found_ms == wanted_ms;
 }
 
 /* Describes the attempt that has just failed. A response of a peer, such as a missing quorum,
@@ -156,10 +207,21 @@ static void import_ended(struct import *import, struct import_transfer *transfer
                           outcome != CURLE_COULDNT_RESOLVE_HOST &&
                           outcome != CURLE_OPERATION_TIMEDOUT;
     is_good = outcome == CURLE_OK && status >= 200 && status < 300;
-    if (is_good && import->is_verify &&
-        (!transfer->is_equal || transfer->at != record->value.size)) {
-        import_describe(import, transfer, status, "the value differs");
-        import_fail(import, transfer);
+    if (outcome == CURLE_OK && status == 412 && !transfer->is_reading) {
+        transfer->is_reading = true;
+        import_send(import, transfer);
+        return;
+    }
+    if (transfer->is_reading && outcome == CURLE_OK && status != 429 && status < 500) {
+        is_good = import_has_found(transfer, record, status);
+        import->existing += is_good && !transfer->may_be_stored;
+        import->kept += !is_good && !import->is_verify;
+        if (!is_good) {
+            import_describe(import, transfer, status,
+                            status < 300 ? "the value differs" : "cannot compare the value");
+            import_fail(import, transfer);
+        }
+        import->bytes += is_good ? record->value.size : 0;
         import->done++;
         return;
     }
@@ -196,6 +258,7 @@ static bool import_fill(struct import *import)
             transfer->record = import->next++;
             transfer->tries = 0;
             transfer->is_heard = transfer->may_be_stored = false;
+            transfer->is_reading = import->is_verify;
             transfer->failure_status = 0;
             import_send(import, transfer);
         }
@@ -239,20 +302,15 @@ static void import_pass(struct import *import, const char *what)
 static bool import_transfers(struct import *import)
 {
     array_each (struct import_transfer, transfer, import->transfers, import->transfer_count) {
-        CURL *curl = transfer->curl ? transfer->curl : curl_easy_init();
+        CURL *curl = curl_easy_init();
 
         if (!curl)
             return false;
-        curl_easy_reset(curl);
         transfer->curl = curl;
-        curl_easy_setopt(curl, CURLOPT_HTTPHEADER, import->fields);
         cli_trust(import->cli, curl);
         curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
         curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
         curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, import->cli->timeout_ms);
-        curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, import->is_verify ? "GET" : "PUT");
-        curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION,
-                         import->is_verify ? import_compare : import_hear);
         curl_easy_setopt(curl, CURLOPT_WRITEDATA, transfer);
     }
     return true;
@@ -299,6 +357,10 @@ static int import_tell(const struct import *import, const char *what, double too
                         "no peer is responding: %s", import->first_failure);
     if (import->failed == 0)
         return CLI_DONE;
+    if (import->failed == import->kept)
+        return cli_fail(CLI_CONFLICT, "pass --replace to overwrite them",
+                        "kept %u existing key%s with another value, first %s", import->kept,
+                        import->kept == 1 ? "" : "s", import->first_failure);
     return cli_fail(import->failed < import->source.records.count ? CLI_PARTIAL
                     : import->is_refused                          ? CLI_REFUSED
                                                                   : CLI_FAILURE,
@@ -323,9 +385,8 @@ static int import_run(struct import *import)
     if (code != CLI_DONE || !has_verify)
         return code;
     import->is_verify = true;
+    cli_cluster_time_learn(import->cli);
     start = cli_now_s();
-    if (!import_transfers(import))
-        return cli_out_of_memory();
     import_pass(import, "verifying");
     return import_tell(import, "verified", cli_now_s() - start);
 }
@@ -333,16 +394,6 @@ static int import_run(struct import *import)
 const char *cli_import_space(const struct cli *cli)
 {
     return cli->options[OPTION_NS] ? cli->options[OPTION_NS] : "packages";
-}
-
-static struct curl_slist *import_fields(const struct cli *cli, const char *type)
-{
-    struct curl_slist *fields = curl_slist_append(NULL, "Expect:");
-    char line[4400];
-
-    fields = curl_slist_append(fields, type);
-    snprintf(line, sizeof(line), "Authorization: Bearer %s", cli->token ? cli->token : "");
-    return cli->token ? curl_slist_append(fields, line) : fields;
 }
 
 static int import_open(struct import *import, const struct cli *cli, struct buffer *file)
@@ -363,9 +414,6 @@ static int import_open(struct import *import, const struct cli *cli, struct buff
     if (!cli_read_file(cli->arguments[0], file))
         return CLI_FAILURE;
     import->multi = curl_multi_init();
-    import->fields = import_fields(cli, "Content-Type: text/plain; charset=utf-8");
-    import->json_fields = import_fields(cli, "Content-Type: application/json");
-    import->binary_fields = import_fields(cli, "Content-Type: application/octet-stream");
     curl_multi_setopt(import->multi, CURLMOPT_MAXCONNECTS, (long)transfers * 2);
     return cli_source_read(&import->source, cli, buffer_slice(file));
 }
@@ -382,13 +430,12 @@ int cli_kv_import(struct cli *cli)
     if (code == CLI_DONE)
         code =
             cli->options[OPTION_DRY_RUN] ? cli_source_preview(&import->source) : import_run(import);
-    for (unsigned i = 0; i < import->transfer_count; i++)
-        curl_easy_cleanup(import->transfers[i].curl);
+    array_each (struct import_transfer, transfer, import->transfers, import->transfer_count) {
+        curl_easy_cleanup(transfer->curl);
+        curl_slist_free_all(transfer->fields);
+    }
     if (import->multi)
         curl_multi_cleanup(import->multi);
-    curl_slist_free_all(import->fields);
-    curl_slist_free_all(import->json_fields);
-    curl_slist_free_all(import->binary_fields);
     cli_source_close(&import->source);
     free(import);
     return code;

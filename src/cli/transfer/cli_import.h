@@ -19,12 +19,16 @@
 
 struct cli_record {
     struct slice key, value; /* slices of the file, or of the chunks */
-    uint32_t order;          /* place in the file, from 0 */
-    uint32_t line;           /* where it begins, from 1; 0: not known */
-    uint32_t key_split;      /* a hash of the sizes of the cells that were joined into the key */
-    bool is_json;            /* of the value */
-    bool is_binary;          /* the value was given in base64 */
-    bool has_binary_key;     /* the key was given in base64, so it may contain any bytes */
+    /* What an export records about the key. Each is empty if it has none. */
+    struct slice expires; /* in RFC 3339 */
+    struct slice headers; /* a JSON object; without it, the value gets cli_record_type */
+    struct slice type;    /* such as "hash", unless it was a plain value */
+    uint32_t order;       /* place in the file, from 0 */
+    uint32_t line;        /* where it begins, from 1; 0: not known */
+    uint32_t key_split;   /* a hash of the sizes of the cells that were joined into the key */
+    bool is_json;         /* of the value */
+    bool is_binary;       /* the value was given in base64 */
+    bool has_binary_key;  /* the key was given in base64, so it may contain any bytes */
 };
 struct cli_chunk; /* text that is not as it stands in the file */
 struct cli_records {
@@ -46,6 +50,11 @@ struct slice cli_records_keep(struct cli_records *records, struct slice text);
 struct slice cli_records_keep_base64(struct cli_records *records, struct slice text);
 /* cli_key_is_text returns whether a key is UTF-8 without control characters. */
 bool cli_key_is_text(struct slice key);
+/* cli_record_type returns the content type of a record without headers. */
+const char *cli_record_type(const struct cli_record *record);
+/* cli_record_headers returns the parsed headers of a record, or NULL if they are not an object of
+ * headers that a value can have. */
+json_t *cli_record_headers(const struct cli_record *record);
 /* cli_record_print writes a record as a line of JSON that cli_objects_read accepts. It returns
  * false if there is no memory. */
 bool cli_record_print(const struct cli_record *record);
@@ -101,8 +110,19 @@ void cli_csv_close(struct cli_csv *csv);
 /* --- cells that keep their type and are never formulas (cli_cell.c) */
 
 /* The columns of an exported table that are not fields of the documents. */
-enum cli_builtin { BUILTIN_KEY, BUILTIN_KEY_B64, BUILTIN_VALUE, BUILTIN_VALUE_B64, BUILTIN_COUNT };
+enum cli_builtin {
+    BUILTIN_KEY,
+    BUILTIN_KEY_B64,
+    BUILTIN_VALUE,
+    BUILTIN_VALUE_B64,
+    BUILTIN_EXPIRES,
+    BUILTIN_HEADERS,
+    BUILTIN_TYPE,
+    BUILTIN_COUNT
+};
 extern const char *const cli_builtins[BUILTIN_COUNT];
+/* cli_record_attribute returns the part of a record for a column from BUILTIN_EXPIRES on. */
+struct slice *cli_record_attribute(struct cli_record *record, enum cli_builtin column);
 #define CLI_FIELD_PREFIX "$." /* precedes a field name that would be ambiguous in the header */
 
 enum cli_cell {

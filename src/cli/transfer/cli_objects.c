@@ -9,7 +9,8 @@
  *   {"data": [{...}]}  with --key, the records of the array
  *
  * Comments outside of strings are skipped. A string is stored as its text, anything else as JSON
- * without spaces. In an object of only a key and a value, "key_b64" and "value_b64" hold bytes. */
+ * without spaces. In an object of only a key and a value, "key_b64" and "value_b64" hold bytes.
+ * An export adds "$expires", "$headers" and "$type" to such an object. */
 #include "cli_import.h"
 
 #include "jsonscan.h"
@@ -139,6 +140,12 @@ static int objects_add(struct objects *objects, struct cli_record record)
     record.is_json = record.value.data[0] != '"';
     record.key = value_text(records, record.key);
     record.value = value_text(records, record.value);
+    for (enum cli_builtin i = BUILTIN_EXPIRES; i < BUILTIN_COUNT; i++) {
+        struct slice *text = cli_record_attribute(&record, i);
+
+        if (text->size > 0 && !(*text = value_text(records, *text)).data)
+            return cli_out_of_memory();
+    }
     if (!record.key.data || !record.value.data)
         return cli_out_of_memory();
     if (record.has_binary_key)
@@ -151,11 +158,21 @@ static int objects_add(struct objects *objects, struct cli_record record)
     return cli_records_add(records, record) ? CLI_DONE : cli_out_of_memory();
 }
 
+/* Counts the fields of an object, except those that describe an exported key. */
+static size_t objects_size(const json_t *object)
+{
+    size_t size = json_object_size(object);
+
+    for (enum cli_builtin i = BUILTIN_EXPIRES; i < BUILTIN_COUNT; i++)
+        size -= json_object_get(object, cli_builtins[i]) != NULL;
+    return size;
+}
+
 /* Returns whether an object of two fields has the string `encoded` in place of the field `plain`.
  */
 static bool objects_has_base64(const json_t *object, const char *encoded, const char *plain)
 {
-    return json_object_size(object) == 2 && json_is_string(json_object_get(object, encoded)) &&
+    return objects_size(object) == 2 && json_is_string(json_object_get(object, encoded)) &&
            !json_object_get(object, plain);
 }
 
@@ -190,7 +207,7 @@ static int objects_record(struct objects *objects, const json_t *object)
                                "expected an object, got %.*s",
                                (int)(objects->value.size < 40 ? objects->value.size : 40),
                                (const char *)objects->value.data);
-    if (!value && json_object_size(object) == 2 && json_object_get(object, "value"))
+    if (!value && objects_size(object) == 2 && json_object_get(object, "value"))
         value = "value";
     found.is_binary = !value && objects_has_base64(object, "value_b64", "value");
     value = found.is_binary ? "value_b64" : value;
@@ -199,11 +216,15 @@ static int objects_record(struct objects *objects, const json_t *object)
     for (struct jsonscan member = value_fields(objects->value); jsonscan_next(&member);) {
         json_auto_t *name = json_loadb((const char *)member.name.data, member.name.size,
                                        JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+        enum cli_builtin column = cli_builtin_named(slice_text(json_string_value(name)));
 
         if (strcmp(json_string_value(name), key) == 0)
             found.key = member.value;
         else if (value && strcmp(json_string_value(name), value) == 0)
             found.value = member.value;
+        else if (value && column >= BUILTIN_EXPIRES && column < BUILTIN_COUNT &&
+                 member.value.data[0] != 'n')
+            *cli_record_attribute(&found, column) = member.value;
     }
     if (!json_is_string(json_object_get(object, key)) &&
         !json_is_number(json_object_get(object, key)))
@@ -320,6 +341,8 @@ static int objects_alone(struct objects *objects, const json_t *object)
     const char *const *options = objects->source->cli->options;
     struct wrapper wrapper = {0};
 
+    if (objects_size(object) == 2 && json_object_size(object) > 2)
+        return objects_record(objects, object);
     wrapper_find(objects->value, 1, &wrapper);
     if (options[OPTION_KEY])
         return wrapper.arrays > 0 ? objects_wrapped(objects, object, &wrapper)

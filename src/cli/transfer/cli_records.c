@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "field.h"
 #include "jsonscan.h"
 
 #define PACKAGE "Package: "
@@ -135,6 +136,40 @@ bool cli_key_is_text(struct slice key)
     return text_is_utf8(key);
 }
 
+struct slice *cli_record_attribute(struct cli_record *record, enum cli_builtin column)
+{
+    return column == BUILTIN_EXPIRES   ? &record->expires
+           : column == BUILTIN_HEADERS ? &record->headers
+                                       : &record->type;
+}
+
+const char *cli_record_type(const struct cli_record *record)
+{
+    return record->is_json     ? "application/json"
+           : record->is_binary ? "application/octet-stream"
+                               : "text/plain; charset=utf-8";
+}
+
+json_t *cli_record_headers(const struct cli_record *record)
+{
+    json_auto_t *headers = record->headers.size > 0
+                               ? json_loadb((const char *)record->headers.data,
+                                            record->headers.size, JSON_REJECT_DUPLICATES, NULL)
+                               : json_pack("{s:s}", "Content-Type", cli_record_type(record));
+    const char *name;
+    json_t *value;
+
+    json_object_foreach (headers, name, value) {
+        if (!json_is_string(value) || !field_is_value(slice_text(json_string_value(value))) ||
+            !field_is_token(slice_text(name)) ||
+            (strncasecmp(name, "Gossamer-Meta-", 14) != 0 &&
+             strcasecmp(name, "Content-Type") != 0 && strcasecmp(name, "Content-Encoding") != 0 &&
+             strcasecmp(name, "Cache-Control") != 0))
+            return NULL;
+    }
+    return json_is_object(headers) ? json_incref(headers) : NULL;
+}
+
 static bool records_print_field(const char *name, struct slice bytes, bool is_text)
 {
     buffer_auto quoted = {.max = bytes.size * 6 + 2};
@@ -161,6 +196,13 @@ bool cli_record_print(const struct cli_record *record)
     if (record->is_json)
         printf("\"value\":%.*s", (int)record->value.size, (const char *)record->value.data);
     else if (!records_print_field("value", record->value, text_is_utf8(record->value)))
+        return false;
+    if (record->expires.size > 0)
+        printf(",\"$expires\":\"%.*s\"", (int)record->expires.size, record->expires.data);
+    if (record->headers.size > 0)
+        printf(",\"$headers\":%.*s", (int)record->headers.size, record->headers.data);
+    if (record->type.size > 0 &&
+        (putchar(',') < 0 || !records_print_field("$type", record->type, true)))
         return false;
     puts("}");
     return true;

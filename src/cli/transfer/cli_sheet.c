@@ -6,8 +6,9 @@
  *   key      --row-numbers, else the columns in --key, else the column "key", else the first one
  *   value    --value, else the other one of two, else the whole row as a JSON object
  *
- * Without --types or --numbers, cells stay text: 007, 1.50 and =A1 are stored unchanged. Only the
- * apostrophe that protects a formula, as in '=A1, is removed (cli_cell.c). */
+ * Without --types or --numbers, cells stay text: 007, 1.50 and =A1 are stored unchanged. SQL reads
+ * plain decimals as numbers, so a missing number becomes null. The apostrophe that protects a
+ * formula, as in '=A1, is removed (cli_cell.c). */
 #include "cli_sheet.h"
 
 #include <limits.h>
@@ -267,30 +268,30 @@ static bool sheet_is_row_number(const struct sheet *sheet, unsigned column)
 }
 
 /* Many programs write TSV without quoting. A stray quote then joins several rows into one cell. */
-static void sheet_note_joined_rows(struct sheet *sheet)
+static int sheet_check_joined_rows(struct sheet *sheet)
 {
-    for (unsigned i = 0; sheet->csv.separator == '\t' && !sheet->has_noted && i < sheet->csv.count;
-         i++) {
+    bool is_doubtful = sheet->csv.separator == '\t' && !sheet->source->cli->options[OPTION_FORMAT];
+
+    for (unsigned i = 0; is_doubtful && i < sheet->csv.count; i++) {
         struct slice cell = cli_csv_cell(&sheet->csv, i);
 
-        sheet->has_noted =
-            cell.size > 0 && memchr(cell.data, '\t', cell.size) && cli_lines(cell) > 0;
-        if (sheet->has_noted)
-            fprintf(stderr,
-                    "warning: lines %u to %u are read as one record, because a cell starts with a "
-                    "quote; if they are separate records, quote that cell\n",
-                    sheet->csv.line, sheet->csv.line + cli_lines(cell));
+        if (cell.size > 0 && memchr(cell.data, '\t', cell.size) && cli_lines(cell) > 0)
+            return cli_source_fail(
+                sheet->source, sheet->csv.line,
+                "if they are separate records, quote that cell; otherwise pass --format tsv",
+                "a cell starts with a quote, which would join the lines up to %u into one record",
+                sheet->csv.line + cli_lines(cell));
     }
+    return CLI_DONE;
 }
 
 /* Files that were concatenated repeat their header. */
-static void sheet_note_header(struct sheet *sheet)
+static bool sheet_repeats_header(struct sheet *sheet)
 {
     for (unsigned i = 0; i < sheet->columns; i++)
         if (!slice_equal(cli_sheet_trim(cli_sheet_cell(sheet, i)), sheet->names[i]))
-            return;
-    fprintf(stderr, "warning: line %u repeats the header, and is imported as a record\n",
-            sheet->csv.line);
+            return false;
+    return true;
 }
 
 /* Stores the whole row as a JSON object. */
@@ -378,9 +379,12 @@ static int sheet_record(struct sheet *sheet)
         return cli_source_fail(sheet->source, sheet->csv.line, sheet_width_hint(sheet),
                                "found %u column%s, expected %u: %s", count, count == 1 ? "" : "s",
                                sheet->columns, sheet_row(sheet, room));
-    sheet_note_joined_rows(sheet);
-    if (sheet->has_header)
-        sheet_note_header(sheet);
+    if (sheet->has_header && sheet_repeats_header(sheet))
+        return cli_source_fail(sheet->source, sheet->csv.line,
+                               "remove it, or import each part alone",
+                               "this line repeats the header");
+    if ((code = sheet_check_joined_rows(sheet)) != CLI_DONE)
+        return code;
     record.key = sheet_key(sheet);
     record.key_split = sheet_key_split(sheet);
     if (sheet->value == COLUMN_NONE)
@@ -414,9 +418,7 @@ static int sheet_rows(struct sheet *sheet)
         cli_sheet_warn_of_types(sheet, i);
     if (code == CLI_DONE && sheet->source->cli->options[OPTION_NUMBERS] &&
         sheet->value != COLUMN_NONE)
-        fputs("note: --numbers has no effect, because each value is a single cell; in SQL, write "
-              "CAST(value AS numeric)\n",
-              stderr);
+        fputs("note: --numbers has no effect, because each value is a single cell\n", stderr);
     return code;
 }
 

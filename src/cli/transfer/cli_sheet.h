@@ -21,11 +21,9 @@ struct sheet {
     struct cli_source *source;
     struct cli_csv csv;
     bool has_header;
-    bool has_noted;     /* the warning about joined rows has been printed */
     bool has_unescaped; /* the note about apostrophes has been printed */
     bool has_points;    /* some number has a point that can only be a decimal point */
     bool has_commas;    /* some cell looks like an amount with a comma */
-    bool has_numbers;   /* the note about --numbers has been printed */
     bool has_booleans;  /* the note about true and false has been printed */
     unsigned columns;   /* of the header, or the first row */
     unsigned value;     /* COLUMN_NONE: all of them */
@@ -33,6 +31,7 @@ struct sheet {
     struct slice names[CSV_COLUMNS_MAX];
     struct sheet_types {
         enum cli_column_type type;
+        bool is_numeric;                   /* untyped, and all its cells are numbers or missing */
         bool is_inferred;                  /* `type` was COLUMN_AUTO */
         uint32_t numbers, booleans, texts; /* how many cells are of each kind */
         uint32_t markers;                  /* cells such as NA that were stored as null */

@@ -180,7 +180,16 @@ static bool sheet_is_plain_number(struct slice cell)
     return jsonscan_is_decimal(slice_of(text, cell.size));
 }
 
-/* Reads all rows after the header to choose the type of each COLUMN_AUTO. */
+/* Returns whether all cells of a column are examined before the first is stored. */
+static bool sheet_examines(const struct sheet *sheet, unsigned column)
+{
+    return sheet->types[column].type == COLUMN_AUTO ||
+           (sheet->types[column].type == COLUMN_UNTYPED && sheet->value == COLUMN_NONE &&
+            !sheet->source->cli->options[OPTION_NUMBERS]);
+}
+
+/* Reads all rows after the header to choose the type of each COLUMN_AUTO, and to find the untyped
+ * columns of numbers. */
 static int sheet_infer(struct sheet *sheet)
 {
     struct cli_csv *rows = calloc(1, sizeof(*rows));
@@ -194,7 +203,7 @@ static int sheet_infer(struct sheet *sheet)
             struct slice cell = cli_sheet_trim(cli_csv_cell(rows, i));
             struct sheet_types *types = &sheet->types[i];
 
-            if (types->type != COLUMN_AUTO || types_is_missing(cell))
+            if (!sheet_examines(sheet, i) || types_is_missing(cell))
                 continue;
             if (sheet_is_plain_number(cell))
                 types->numbers++;
@@ -207,6 +216,9 @@ static int sheet_infer(struct sheet *sheet)
     cli_csv_close(rows);
     free(rows);
     for (struct sheet_types *types = sheet->types; types < sheet->types + sheet->columns; types++) {
+        if (types->type == COLUMN_UNTYPED)
+            *types = (struct sheet_types){.is_numeric = types->numbers > 0 &&
+                                                        types->texts + types->booleans == 0};
         types->is_inferred = types->type == COLUMN_AUTO;
         if (types->is_inferred)
             types->type = types->texts > 0 || !types->numbers == !types->booleans ? COLUMN_TEXT
@@ -252,7 +264,7 @@ int cli_sheet_choose_types(struct sheet *sheet)
     for (unsigned i = 0; i < sheet->columns; i++) {
         if (sheet->types[i].type == COLUMN_UNTYPED)
             sheet->types[i].type = sheet_is_named_key(sheet, i) ? COLUMN_TEXT : rest;
-        infers |= sheet->types[i].type == COLUMN_AUTO;
+        infers |= sheet_examines(sheet, i);
     }
     return code == CLI_DONE && infers ? sheet_infer(sheet) : code;
 }
@@ -285,8 +297,8 @@ void cli_sheet_warn_of_types(const struct sheet *sheet, unsigned column)
     else
         fprintf(stderr,
                 "warning: column \"%.*s\" keeps %u of %u cells as text, first on line %u; "
-                "--numbers converts only plain decimals such as -1234.5, and integers of up "
-                "to 18 digits\n",
+                "--numbers converts only plain decimals such as -1234.5, and integers that "
+                "fit in 64 bits\n",
                 size, name, types->texts, types->texts + typed, types->line);
 }
 
@@ -302,12 +314,10 @@ static struct slice sheet_untyped(struct sheet *sheet, unsigned column, struct s
               stderr);
     }
     if (!sheet->source->cli->options[OPTION_NUMBERS]) {
-        if (is_field && is_number && !sheet->has_numbers)
-            fputs("note: numbers are stored as text; use `--types auto` or --numbers if SQL "
-                  "queries will compare them\n",
-                  stderr);
-        sheet->has_numbers |= is_field && is_number;
-        return SLICE_NONE;
+        bool is_missing = is_field && sheet->types[column].is_numeric && types_is_missing(trimmed);
+
+        sheet->types[column].markers += is_missing && trimmed.size > 0;
+        return is_missing ? slice_text("null") : SLICE_NONE; /* SQL reads "25" as a number */
     }
     if (cell.size == 0)
         return slice_text("null");
@@ -351,7 +361,7 @@ int cli_sheet_put_field(struct sheet *sheet, unsigned column, struct buffer *obj
     if (json.size == 0 && (type == COLUMN_NUMBER || type == COLUMN_BOOLEAN))
         return cli_source_fail(
             sheet->source, sheet->csv.line,
-            type == COLUMN_NUMBER ? "write it like -1234.5, and an integer with at most 18 digits, "
+            type == COLUMN_NUMBER ? "write it like -1234.5, and an integer that fits in 64 bits, "
                                     "or give the column the type text"
                                   : "write true or false, or give the column the type text",
             "\"%.*s\" in column \"%.*s\" is not a %s", (int)(cell.size < 40 ? cell.size : 40),

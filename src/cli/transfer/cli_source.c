@@ -15,6 +15,7 @@
 #include <strings.h>
 
 #include "bounds.h"
+#include "date.h"
 
 int cli_source_fail(const struct cli_source *source, uint32_t line, const char *hint,
                     const char *format, ...)
@@ -461,6 +462,31 @@ static int source_check_keys(const struct cli_source *source, bool has_lines)
                            (const char *)first->key.data);
 }
 
+/* Refuses an exported record that cannot be stored as it was. */
+static int source_check_attributes(const struct cli_source *source)
+{
+    array_each (const struct cli_record, record, source->records.items, source->records.count) {
+        json_auto_t *headers = record->headers.size > 0 ? cli_record_headers(record) : json_null();
+        uint64_t ms;
+
+        if (record->expires.size > 0 && !date_read_rfc3339(record->expires, &ms))
+            return cli_source_fail(source, record->line, "write it as 2026-11-21T10:00:00Z",
+                                   "$expires is not a time with a zone");
+        if (!headers)
+            return cli_source_fail(
+                source, record->line,
+                "it may have Content-Type, Content-Encoding, Cache-Control and Gossamer-Meta-*",
+                "$headers is not an object of headers that a value can have");
+        if (record->type.size > 0 && !source->cli->options[OPTION_FORCE])
+            return cli_source_fail(
+                source, record->line,
+                "copy such keys with `gossamer backup` and `restore`, or pass --force",
+                "this key was a %.*s, and would become a plain value",
+                (int)(record->type.size < 40 ? record->type.size : 40), record->type.data);
+    }
+    return CLI_DONE;
+}
+
 /* Refuses rows that have the same key only because their key cells contain the separator. `twice`
  * is the first repeated key of the sorted records, or NULL. */
 static int source_check_joined(struct cli_source *source, const struct cli_record *twice)
@@ -582,6 +608,8 @@ int cli_source_read(struct cli_source *source, const struct cli *cli, struct sli
         code = formats[format].read(source);
     if (code == CLI_DONE)
         code = source_check_keys(source, format == FORMAT_LINES);
+    if (code == CLI_DONE)
+        code = source_check_attributes(source);
     if (code == CLI_DONE && format != FORMAT_LINES)
         code = source_check(source, format);
     if (code == CLI_DONE)

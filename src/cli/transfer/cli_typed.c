@@ -134,7 +134,7 @@ static struct slice typed_value(struct typed *typed, struct cli_record *record)
         value = buffer_slice(&typed->document);
     else if (typed->builtins[BUILTIN_VALUE] == TYPED_NONE)
         value = slice_text("{}");
-    record->is_json = cli_is_container(value);
+    record->is_json = typed->document.size > 0 || cli_objects_accepts(value);
     kept = cli_records_keep(records, value);
     if (record->is_json && kept.data)
         kept.size = jsonscan_minify(value, (uint8_t *)(uintptr_t)kept.data);
@@ -170,6 +170,11 @@ static int typed_record(struct typed *typed)
     if ((record.has_binary_key && !record.key.data) || (record.is_binary && !record.value.data))
         return cli_source_fail(typed->source, record.line, NULL, "$%s_b64 is not valid base64",
                                record.key.data ? "value" : "key");
+    for (enum cli_builtin i = BUILTIN_EXPIRES; i < BUILTIN_COUNT; i++)
+        if (!(*cli_record_attribute(&record, i) =
+                  cli_records_keep(records, typed_text(typed, builtins[i])))
+                 .data)
+            return cli_out_of_memory();
     if (!record.key.data || !record.value.data || !cli_records_add(records, record))
         return cli_out_of_memory();
     return CLI_DONE;

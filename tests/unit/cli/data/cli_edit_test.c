@@ -43,21 +43,6 @@ TEST_WITH(test_a_key_that_may_be_a_file_is_not_edited, set_up, tear_down)
     assert_string_equal(result.out, "old");
 }
 
-TEST_WITH(test_an_unconfirmed_clock_sets_no_ttl, set_up, tear_down)
-{
-    struct told result;
-    char *path;
-
-    setenv("VISUAL", "sed -i s/old/new/", 1);
-    tool(&result, "edit", "app/untimed", NULL);
-    assert_int_not_equal(result.code, CLI_DONE);
-    assert_has(result.err, "the peer's clock is unconfirmed");
-    path = strstr(result.err, "your text was saved in ");
-    assert_non_null(path);
-    path[strcspn(path, "\n")] = 0;
-    assert_int_equal(unlink(path + 23), 0);
-}
-
 TEST_WITH(test_a_failure_keeps_the_text, set_up, tear_down)
 {
     struct told told;

@@ -86,9 +86,9 @@ TEST(test_empty_input_keeps_the_value)
     dup2(nothing, STDIN_FILENO);
     tool(&told, "put", "app/e", "kept", "--addr", stub.addr, NULL);
     tool(&told, "put", "app/e", "--addr", stub.addr, NULL);
-    assert_int_equal(told.code, CLI_USAGE);
+    assert_int_equal(told.code, CLI_FAILURE);
     tool(&told, "put", "app/e", "-", "--addr", stub.addr, NULL);
-    assert_int_equal(told.code, CLI_USAGE);
+    assert_int_equal(told.code, CLI_FAILURE);
     tool(&told, "get", "app/e", "--addr", stub.addr, NULL);
     assert_string_equal(told.out, "kept");
     tool(&told, "put", "app/e", "", "--addr", stub.addr, NULL);

@@ -2,22 +2,20 @@
 #include "cli_preview.h"
 #include "cli_query.h"
 
-static const char ROWS[] = "{\"columns\":[\"key\",\"value\"]}\n"
-                           "[\"ada\",\"{\\\"name\\\":\\\"Ada\\\",\\\"age\\\":9007199254740993,"
-                           "\\\"zip\\\":\\\"10115\\\"}\"]\n"
-                           "[\"=bob\",\"{ \\\"name\\\": \\\"=1+1\\\", \\\"age\\\": -1.50, "
-                           "\\\"tags\\\": [1, \\\"a\\\"], \\\"=f\\\": \\\"[1]\\\" }\"]\n"
-                           "[\"eve\",\"{\\\"name\\\":\\\"\\\",\\\"age\\\":null,\\\"$key\\\":\\\"'@"
-                           "a\\\",\\\"\\\":true}\"]\n"
-                           "[\"text\",\"a, \\\"b\\\"\\n\"]\n"
-                           "[\"empty\",\"\"]\n"
-                           "[\" \",\"{}\"]\n"
-                           "[\"list\",\"[1, 2]\"]\n"
-                           "[\"twice\",\"{\\\"a\\\":1,\\\"a\\\":2}\"]\n"
-                           "[\"count\",5]\n"
-                           "[\"bytes\",{\"b64\":\"+/8=\"}]\n"
-                           "[\"a\\nb\",\"x\"]\n"
-                           "[{\"b64\":\"/w==\"},\"y\"]\n" DONE;
+#define PLAIN ",null,\"{}\"]\n"
+
+static const char ROWS[] =
+    "{\"columns\":[\"key\",\"value\",\"expires\",\"#meta\"]}\n"
+    "[\"ada\",\"{\\\"name\\\":\\\"Ada\\\",\\\"age\\\":9007199254740993,"
+    "\\\"zip\\\":\\\"10115\\\"}\"" PLAIN
+    "[\"=bob\",\"{ \\\"name\\\": \\\"=1+1\\\", \\\"age\\\": -1.50, "
+    "\\\"tags\\\": [1, \\\"a\\\"], \\\"=f\\\": \\\"[1]\\\" }\"" PLAIN
+    "[\"eve\",\"{\\\"name\\\":\\\"\\\",\\\"age\\\":null,\\\"$key\\\":\\\"'@"
+    "a\\\",\\\"\\\":true}\"" PLAIN "[\"text\",\"a, \\\"b\\\"\\n\"" PLAIN "[\"empty\",\"\"" PLAIN
+    "[\" \",\"{}\"" PLAIN "[\"list\",\"[1, 2]\"" PLAIN
+    "[\"twice\",\"{\\\"a\\\":1,\\\"a\\\":2}\"" PLAIN "[\"count\",5" PLAIN
+    "[\"bytes\",{\"b64\":\"+/8=\"}" PLAIN "[\"a\\nb\",\"x\"" PLAIN
+    "[{\"b64\":\"/w==\"},\"y\"" PLAIN DONE;
 
 static const char RECORDS[] =
     "{\"key\":\"ada\",\"value\":{\"name\":\"Ada\",\"age\":9007199254740993,\"zip\":\"10115\"}}\n"
@@ -75,7 +73,7 @@ TEST(test_csv)
     assert_has(exported.err, "are in the column $value (1 of them)");
     preview_bytes(&imported, slice_text(exported.out), (const char *const[4]){NULL});
     assert_records(&imported);
-    assert_has(imported.out, "{\"key\":\"twice\",\"value\":{\"a\":1,\"a\":2}}");
+    assert_has(imported.out, "{\"key\":\"twice\",\"value\":\"{\\\"a\\\":1,\\\"a\\\":2}\"}");
 }
 
 TEST(test_nothing_is_dropped_silently)
@@ -83,15 +81,20 @@ TEST(test_nothing_is_dropped_silently)
     struct told result;
 
     QUERY(&result, "200 OK",
-          "{\"columns\":[\"key\",\"value\"]}\n"
-          "[\"a\",\"1\"]\n"
-          "[\"b\",null]\n" DONE,
+          "{\"columns\":[\"key\",\"value\",\"expires\",\"#meta\"]}\n"
+          "[\"a\",\"1\",null,\"{\\\"siblings\\\":true}\"]\n" DONE,
+          "export", "app");
+    assert_int_equal(result.code, CLI_PARTIAL);
+    assert_has(result.err, "conflict: a: ");
+    QUERY(&result, "200 OK",
+          "{\"columns\":[\"key\",\"value\",\"expires\",\"#meta\"]}\n"
+          "[\"a\",\"1\"" PLAIN "[\"b\",null" PLAIN DONE,
           "export", "app");
     assert_int_equal(result.code, CLI_PARTIAL);
     assert_has(result.err, "skipped: b: ");
     QUERY(&result, "200 OK",
-          "{\"columns\":[\"key\",\"value\"]}\n"
-          "[\"a\",\"1\"]\n",
+          "{\"columns\":[\"key\",\"value\",\"expires\",\"#meta\"]}\n"
+          "[\"a\",\"1\"" PLAIN,
           "export", "app", "-o", "csv");
     assert_int_equal(result.code, CLI_UNREACHABLE);
     assert_string_equal(result.out, "");

@@ -59,10 +59,10 @@ TEST(test_tables_that_are_easily_misread)
                 "--key=sku");
     ASSERT_REFUSED("\"x\" is in column 1, which has no name", "--value", ",sku,n\nx,a,1\n",
                    "--key=sku");
-    PREVIEW(&told, "sku\tname\tn\n2\t\"x\t3\n3\ty\"\t4\n", "--key=sku");
-    assert_has(told.err, "lines 2 to 3 are read as one record");
-    PREVIEW(&told, "key,n\n1,a\nkey,n\n2,b\n", NULL);
-    assert_has(told.err, "line 3 repeats the header");
+    ASSERT_REFUSED("join the lines up to 3", "--format tsv", "sku\tname\tn\n2\t\"x\t3\n3\ty\"\t4\n",
+                   "--key=sku");
+    ASSERT_REFUSED("line 3: this line repeats the header", "remove it", "key,n\n1,a\nkey,n\n2,b\n",
+                   NULL);
     ASSERT_READ("{\"key\":\"2\",\"value\":\"1\"}\n", "ID,id\n1,2\n", "--key=id");
     PREVIEW(&told, "key,n\n1,a\n2 ,b\n", NULL);
     assert_has(told.err, "are kept, as in \"2 \"\n");

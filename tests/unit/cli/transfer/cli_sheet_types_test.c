@@ -15,6 +15,14 @@ TEST(test_auto_gives_each_column_one_type)
                 "--key=id");
 }
 
+TEST(test_a_missing_number_is_null_without_types)
+{
+    ASSERT_READ(ROW("a", "\"key\":\"a\",\"n\":\"1.50\",\"c\":\"NA\"")
+                    ROW("b", "\"key\":\"b\",\"n\":null,\"c\":\"\"")
+                        ROW("c", "\"key\":\"c\",\"n\":null,\"c\":\"01\""),
+                "key,n,c\na,1.50,NA\nb,,\nc,NA,01\n", NULL);
+}
+
 TEST(test_declared_types)
 {
     ASSERT_READ(ROW("1", "\"a\":7,\"b\":\"2\",\"c, d\":false,\"e\":-0.5"),
@@ -30,7 +38,7 @@ TEST(test_a_cell_of_another_type_is_refused)
 {
     ASSERT_REFUSED("line 3: \"1,5\" in column \"a\" is not a number", "the type text",
                    "key;a\nx;1\ny;1,5\n", "--types=number");
-    ASSERT_REFUSED("is not a number", "18 digits", "key,a\nx,1234567890123456789\n",
+    ASSERT_REFUSED("is not a number", "64 bits", "key,a\nx,9234567890123456789\n",
                    "--types=number");
     ASSERT_REFUSED("is not a number", "", "key,a\nx,1e\n", "--types=number");
     ASSERT_REFUSED("\"2\" in column \"a\" is not a boolean", "true or false", "key,a\nx,2\n",
