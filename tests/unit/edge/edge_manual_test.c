@@ -209,6 +209,8 @@ static const char *setting_meaning(const char *name)
         {"history",
          "How long [replaced versions](./history.md) are kept. Not allowed for `_default`."},
         {"history_bytes", "The size above which the oldest versions are dropped."},
+        {"bucket", "Whether S3 clients can use the namespace as a [bucket](./files.md#buckets). "
+                   "`true` also sets `conflict=strong`."},
     };
 
     for (size_t i = 0; i < sizeof meanings / sizeof meanings[0]; i++)
