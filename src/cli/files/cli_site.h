@@ -56,6 +56,10 @@ int cli_site_switch(struct site *site, struct site_marker *marker);
 
 /* --- cli_site_store.c */
 
+/* cli_site_has_users returns whether a route has users whose password hashes are hidden, or are
+ * not. Markers hide them, because a token with only the scope read can see the bucket. */
+bool cli_site_has_users(const json_t *route, bool are_hidden);
+
 /* cli_site_name returns the name HOST/ID in the bucket, followed by `suffix`. */
 struct file_name cli_site_name(const struct site *site, const char *id, const char *suffix);
 /* cli_site_ask is cli_file_ask for the file `name`. */

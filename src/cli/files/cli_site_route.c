@@ -9,7 +9,6 @@
 
 #define ROUTE_ID_PREFIX "site-"
 #define ROUTE_POLL_US 100000
-#define ROUTE_HIDDEN "(hidden)" /* in place of a password hash */
 
 static int route_send(struct site *site, const char *method, const char *id, const char *body)
 {
@@ -252,29 +251,6 @@ int cli_site_route_repair_if_dead(struct site *site)
                : code;
 }
 
-/* Returns a copy of a route without its password hashes, because a token with only the scope read
- * can see the markers. */
-static json_t *route_to_record(const json_t *route)
-{
-    json_t *copy = json_deep_copy(route), *hash;
-    const char *user;
-
-    json_object_foreach (json_object_get(copy, "basic_auth"), user, hash)
-        (void)json_string_set(hash, ROUTE_HIDDEN);
-    return copy;
-}
-
-static bool route_lacks_passwords(const json_t *route)
-{
-    const char *user;
-    json_t *hash;
-
-    json_object_foreach (json_object_get(route, "basic_auth"), user, hash)
-        if (json_is_string(hash) && strcmp(json_string_value(hash), ROUTE_HIDDEN) == 0)
-            return true;
-    return false;
-}
-
 int cli_site_switch(struct site *site, struct site_marker *marker)
 {
     struct file_name name = cli_site_name(site, marker->id, "");
@@ -291,12 +267,12 @@ int cli_site_switch(struct site *site, struct site_marker *marker)
     code = route_make(site, marker->id, &route);
     if (code != CLI_DONE)
         return code;
-    if (route_lacks_passwords(route))
+    if (cli_site_has_users(route, true))
         return cli_fail(
             CLI_CONFLICT,
             "deploy with --basic-auth, or with --reset-options to publish it without passwords",
             "the route of %s is missing, and only it had the passwords", site->host);
-    (void)json_object_set_new(marker->json, "route", route_to_record(route));
+    (void)json_object_set_new(marker->json, "route", json_deep_copy(route));
     code = cli_site_marker_write(site, marker, SITE_SWITCHING);
     if (code == CLI_CONFLICT)
         return cli_fail(code, "run the command again",

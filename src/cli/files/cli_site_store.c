@@ -7,6 +7,7 @@
 #include <sys/random.h>
 #include <time.h>
 
+#define HIDDEN "(hidden)"        /* in place of a password hash */
 #define KEPT_MAX 5u              /* complete deployments of a site, usually with the live one */
 #define ABANDONED_S (24 * 3600L) /* a marker that is not ready after this time has no command */
 
@@ -48,6 +49,17 @@ int cli_site_marker_read(struct site *site, const char *id, struct site_marker *
     return code;
 }
 
+bool cli_site_has_users(const json_t *route, bool are_hidden)
+{
+    json_t *users = json_object_get(route, "basic_auth"), *hash;
+    const char *user;
+
+    json_object_foreach (users, user, hash)
+        if (cli_has_text(users, user, HIDDEN) == are_hidden)
+            return true;
+    return false;
+}
+
 /* An ETag is a digest of the content, so the nonce gives every version an ETag of its own. */
 int cli_site_marker_write(struct site *site, struct site_marker *marker, const char *state)
 {
@@ -58,9 +70,14 @@ int cli_site_marker_write(struct site *site, struct site_marker *marker, const c
     bool was_complete = marker->etag[0] && !cli_has_text(marker->json, "state", SITE_UPLOADING);
     cli_reply_auto reply = {0};
     char *body = NULL;
+    const char *user;
     uint32_t nonce;
+    json_t *hash;
     int code;
 
+    json_object_foreach (json_object_get(json_object_get(marker->json, "route"), "basic_auth"),
+                         user, hash)
+        (void)json_string_set(hash, HIDDEN);
     if (getrandom(&nonce, sizeof(nonce), 0) == sizeof(nonce) &&
         json_object_set_new(marker->json, "nonce", json_integer(nonce)) == 0 &&
         json_object_set_new(marker->json, "state", json_string(state)) == 0)
@@ -184,6 +201,25 @@ static const json_t *store_find(const json_t *rows, const char *id)
     return NULL;
 }
 
+/* Markers that were written by version 0.3.0 contain password hashes. All complete ones are written
+ * again, the oldest first, which keeps their order. */
+static void store_hide_hashes(struct site *site, const json_t *rows)
+{
+    bool has_hashes = false;
+
+    for (size_t i = json_array_size(rows); i-- > 0;) {
+        const json_t *row = json_array_get(rows, i);
+        struct site_marker marker = {0};
+
+        has_hashes |= cli_site_has_users(json_object_get(row, "route"), false);
+        if (has_hashes && cli_has_text(row, "state", SITE_READY) &&
+            cli_site_marker_read(site, cli_file_text(row, "id"), &marker) == CLI_DONE &&
+            cli_has_text(marker.json, "state", SITE_READY))
+            (void)cli_site_marker_write(site, &marker, SITE_READY);
+        json_decref(marker.json);
+    }
+}
+
 /* The route is read after the markers. A deployment that becomes live later than that has changed
  * its marker, so the conditional delete spares it. */
 int cli_site_prune(struct site *site, bool is_all)
@@ -210,6 +246,8 @@ int cli_site_prune(struct site *site, bool is_all)
     for (size_t i = 0; code == CLI_DONE && i < json_array_size(folders); i++)
         if (!store_find(rows, json_string_value(json_array_get(folders, i))))
             code = store_sweep(site, json_string_value(json_array_get(folders, i)));
+    if (code == CLI_DONE && !is_all)
+        store_hide_hashes(site, rows);
     if (code == CLI_DONE && is_all && !cli_file_is_missing(&site->client, &latest))
         code = cli_file_delete(&site->client, &latest);
     return code;
