@@ -66,7 +66,7 @@ HTTP = {
         POST /v1/config/reload; PUT /v1/config/log_level; GET /v1/debug/hotkeys
         GET /v1/debug/connections; GET /v1/debug/conflicts; GET /v1/debug/traces
         GET /v1/debug/gossip; PUT,PATCH,DELETE /v1/namespaces/{ns}; POST /v1/certificates
-        DELETE /v1/certificates/{name}""",
+        DELETE /v1/certificates/{name}; GET /v1/certificates?secrets=true""",
 }
 
 CONSUL = {

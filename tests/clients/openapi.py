@@ -429,8 +429,9 @@ def tokens(call: Checker) -> None:
     call.headers["Authorization"] = "Bearer " + admin["token"]
     other = call("POST /v1/tokens", {"name": "app", "scopes": ["read"], "ttl": "1h"})
     call("GET /v1/tokens")
-    call("GET /v1/tokens?secrets=true")
     call("POST /v1/apps/store", {"quota_bytes": 1 << 30})
+    call("POST /v1/apps/store/rotate")
+    call("GET /v1/tokens?secrets=true")
     call("PUT /v1/routes/store", {"host": "store.example", "service": "store"})
     for request in ("POST /v1/apps/store/rotate", "POST /v1/apps/store/rotate?finish=true",
                     "GET /v1/apps", "GET /v1/apps/store", "DELETE /v1/apps/store?confirm=store"):
@@ -444,6 +445,7 @@ def tokens(call: Checker) -> None:
     call("POST /v1/crdt/signed/n", {"counter": {"add": 1}})
     call("GET /v1/history/signed/n")
     call("GET /v1/audit?limit=1")
+    call("DELETE /v1/tokens?confirm=off")
     del call.headers["Authorization"]
 
 

@@ -32,6 +32,13 @@ CHECK_STEPS += $(if $(BRIEF),,rollbacks)
 rollbacks: $(TESTED_PROGRAMS) ## rollbacks at three peers; KEYS=N: the size of a FLUSHDB
 	@BUILD=$(TESTED) python3 -B tests/clients/rollbacks.py
 
+CHECK_STEPS += credentials
+
+.PHONY: credentials
+credentials: $(TESTED_PROGRAMS) ## every kind of credential on every route, before and after it ends
+	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/credentials.py
+	@BUILD=$(TESTED) python3 -B tests/clients/revocation.py
+
 CHECK_STEPS += sql-random
 
 .PHONY: sql-random sql-random-long

@@ -177,6 +177,7 @@ static void tokens_add(struct node *node, struct node_task *task)
         memcpy(token.hash, op->tokens.hash.data, TOKEN_HASH_SIZE);
         token.made_ms = op->tokens.made_ms ? op->tokens.made_ms : token.made_ms;
         token.expires_ms = op->tokens.expires_ms;
+        token.origin = op->tokens.id;
     }
     task->op.tokens.id = token_id(&token);
     task->object = blob_copy(slice_text(text));

@@ -137,6 +137,8 @@ static const char *tokens_field(struct edge_call *call, const char *name, const 
         op->tokens.is_own = bytes_load_u64(hash) == call->edge->admin_id;
         return NULL;
     }
+    if (strcmp(name, "origin") == 0)
+        return text_hex(edge_json_slice(value), 16, &op->tokens.id) ? NULL : "16 hex digits";
     if (strcmp(name, "created") == 0 || strcmp(name, "expires") == 0)
         return json_is_null(value) ||
                        (text && date_read_rfc3339(slice_text(text), name[0] == 'c'
@@ -244,6 +246,8 @@ void edge_tokens_reply(struct edge_answer *answer, const struct result *result)
         field_put_hex(token->hash, TOKEN_HASH_SIZE, hash);
         if (answer->slot->shows_secrets)
             edge_json_put(body, "hash", json_stringn(hash, sizeof hash));
+        if (answer->slot->shows_secrets && token->origin != 0)
+            edge_json_put(body, "origin", edge_json_u64(token->origin));
     }
     edge_json_reply(answer, 200, result, EDGE_JSON({"tokens", rows}));
 }

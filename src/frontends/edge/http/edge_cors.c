@@ -19,7 +19,8 @@
     "ETag, Location, Link, Retry-After, Content-Range, Content-Encoding, Date, Age, Vary, "        \
     "Server-Timing, WWW-Authenticate, Gossamer-Context, Gossamer-Session, Gossamer-Siblings, "     \
     "Gossamer-Revision, Gossamer-Token, "                                                          \
-    "Gossamer-Modified, Gossamer-Expires, Gossamer-Acks, Gossamer-Route, Gossamer-Served-By, "     \
+    "Gossamer-Modified, Gossamer-Expires, Gossamer-Acks, Gossamer-Unconfirmed, "                   \
+    "Gossamer-Route, Gossamer-Served-By, "                                                         \
     "Gossamer-Trace-Id, Gossamer-Next, Gossamer-Rows, Gossamer-Partitions, *"
 
 /* Where the page of an origin came from. "localhost" is this machine, as browsers have it. */

@@ -1,5 +1,5 @@
 /* node_tokens_test.c: tokens and their end reach every peer, whatever it slept through. */
-#include "net.h"
+#include "cell_net.h"
 
 static uint64_t add(struct net *net, unsigned index, uint64_t ttl_ms)
 {
@@ -107,6 +107,26 @@ TEST(test_a_confirmation_tells_a_cut_off_peer_from_a_stopped_one)
         assert_int_equal(state_at(net, 1, id), 'r');
     assert_int_equal(state_at(net, 4, id), 'r');
     net_delete(net);
+}
+
+TEST(test_a_confirmation_reaches_other_cells)
+{
+    struct net *net = cell_net_parted();
+    unsigned other = cell_other(net, 0);
+    uint64_t id = add(net, 0, 0);
+    char name[16];
+
+    net_run(net, 30000);
+    assert_int_equal(state_at(net, other, id), 'l');
+    assert_int_equal(revoke(net, 0, id), STATUS_OK);
+    assert_string_equal(confirm(net, 0), "");
+    for (unsigned i = 0; i < 8; i++)
+        assert_int_equal(state_at(net, i, id), 'r');
+    cut_off(net, other, true);
+    (void)snprintf(name, sizeof name, "peer-%u", other);
+    assert_true(strstr(confirm(net, 0), name) || strstr(net->reply.bodies[0], "other-cells"));
+    net_delete(net);
+    net_cell_max = 0;
 }
 
 /* Boots peers, and checks what each knows at the moment when it would accept clients. */
