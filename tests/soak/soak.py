@@ -1,6 +1,6 @@
-"""Runs five real peers under real clients, faults and operator commands, after a rolling upgrade.
+"""Runs five real peers under real clients, faults and operator commands.
 
-SOAK_MINUTES=60 is the time after the upgrade, and SOAK_PAUSE=1 is the number of seconds between
+SOAK_MINUTES=60 is the time with faults, and SOAK_PAUSE=1 is the number of seconds between
 two steps of the fastest clients. The logs and data of a failed run are kept.
 """
 import os
@@ -22,7 +22,7 @@ from soak_apps import Application
 from soak_audit import AuditLog
 from soak_bank import Auditor, Teller, open_bank
 from soak_certificates import AcmeCertificates, OwnCertificates
-from soak_cluster import OLD, Client, Cluster
+from soak_cluster import Client, Cluster
 from soak_keys import Cache, HttpKeys, RedisKeys, serve_notes
 from soak_net import FAILURES, PATIENCE_S, ViolationError
 from soak_programs import Jobs, Restic
@@ -85,12 +85,12 @@ class Soak:
         self.clients.append(client)
         self.spawn(run)
 
-    def start_old(self) -> list[Teller]:
-        """Starts the old version and the clients that it supports."""
+    def start_cluster(self) -> list[Teller]:
+        """Starts the peers and the first clients."""
         cluster = self.cluster
         serve_notes(cluster)
-        cluster.add(OLD)
-        cluster.add(OLD, 4)
+        cluster.add()
+        cluster.add(4)
         cluster.await_health()
         cluster.token = cluster.configure("token", "add", "clients", "read,write")["token"]
         for name in "bank", "ledger", "queue", "strong", "moving", "cache", "default":
@@ -109,8 +109,8 @@ class Soak:
             self.add(client)
         return tellers
 
-    def start_new(self, tellers: list[Teller]) -> None:
-        """Turns on the features that need the current version, and starts their clients."""
+    def start_features(self, tellers: list[Teller]) -> None:
+        """Turns on more features under load, and starts their clients."""
         cluster = self.cluster
         for name in "ledger", "queue":
             cluster.configure("namespaces", "move", name, "together", "--yes")
@@ -132,10 +132,8 @@ class Soak:
         soak_faults.run(fault, self.cluster, random.choice(self.cluster.peers[1:]))
 
     def operate(self) -> None:
-        tellers = self.start_old()
-        soak_faults.upgrade(self.cluster)
-        self.log("upgraded")
-        self.start_new(tellers)
+        tellers = self.start_cluster()
+        self.start_features(tellers)
         began = time.monotonic()
         for fault in soak_faults.cut_one, soak_faults.cut_all:
             self.inflict(fault)

@@ -2,7 +2,7 @@
 import random
 import time
 
-from soak_cluster import BUILD, Client, Cluster, Peer
+from soak_cluster import Client, Cluster, Peer
 from soak_net import ViolationError, retry
 
 ACCOUNTS = [f"account{i}" for i in range(40)]
@@ -69,7 +69,7 @@ class Auditor(Client):
         series, least = self.cluster.folder / f"backups-{self.bank}", self.teller.least
         series.mkdir(exist_ok=True)
         self.cluster.any().tool("backup", series, "--ns", self.bank, "--incremental", "--keep", 3)
-        target = Peer(self.cluster, self.spare, BUILD)
+        target = Peer(self.cluster, self.spare)
         target.start([])
         assert target.process
         self.cluster.helpers.append(target.process)

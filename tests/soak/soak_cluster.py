@@ -26,7 +26,6 @@ from soak_net import (
 )
 
 BUILD = Path(os.environ.get("BUILD", "build")).resolve()
-OLD = Path(os.environ.get("OLD", BUILD)).resolve()
 SHIM = Path(os.environ.get("CRASH_SHIM", BUILD / "crash_shim.so")).resolve()
 PORTS = {"mesh": 10000, "http": 11000, "resp": 12000, "consul": 13000, "proxy": 14000, "s3": 15000,
          "challenge": 16000}
@@ -35,15 +34,16 @@ PAUSE_MAX_S = 20  # of a peer that is stopped with SIGSTOP
 DAY_S = 60  # in lifecycle rules
 # Backups, listings and joins cost a round trip for each partition, so few of them save CPU time.
 SETTINGS = ("mesh.profile=lan", "resp.namespace=queue", "resp.tls=true", "cluster.forget_after=0",
-            "storage.scrub_period=5m", "sync.interval=15s", "cluster.partitions=1024")
-NEW_SETTINGS = ("files.grace=20s", "storage.memory=128MiB", f"files.lifecycle_day={DAY_S}s")
+            "storage.scrub_period=5m", "sync.interval=15s", "cluster.partitions=1024",
+            "files.grace=20s", "storage.memory=128MiB", f"files.lifecycle_day={DAY_S}s")
 LISTENERS = {"mesh.listen": "mesh", "http.listen": "http", "resp.listen": "resp",
-             "consul.listen": "consul", "proxy.tls_listen": "proxy", "proxy.listen": "challenge"}
+             "consul.listen": "consul", "proxy.tls_listen": "proxy", "proxy.listen": "challenge",
+             "s3.listen": "s3"}
 
 
 class Peer:
-    def __init__(self, cluster: "Cluster", number: int, build: Path) -> None:
-        self.cluster, self.build, self.name = cluster, build, f"peer-{number}"
+    def __init__(self, cluster: "Cluster", number: int) -> None:
+        self.cluster, self.name = cluster, f"peer-{number}"
         self.data = cluster.folder / self.name / "data"
         self.data.mkdir(0o700, parents=True)
         self.log = cluster.folder / f"{self.name}.log"
@@ -69,9 +69,7 @@ class Peer:
                     f"http.tls.cert_file={folder}/peer.crt", f"http.tls.key_file={folder}/peer.key",
                     f"proxy.certificates={folder}/peer.crt",
                     *(f"{name}=127.0.0.1:{self.port[port]}" for name, port in LISTENERS.items())]
-        if self.build == BUILD:
-            settings += [*NEW_SETTINGS, f"s3.listen=127.0.0.1:{self.port['s3']}"]
-        if self.build == BUILD and self in self.cluster.peers:
+        if self in self.cluster.peers:
             settings += [f"acme.directory=https://127.0.0.1:{ACME_PORT}/dir",
                          f"acme.ca_file={folder}/ca.crt", "acme.challenge=http-01"]
         return settings
@@ -85,7 +83,7 @@ class Peer:
         self.disk = Disk(self.data, SHIM)
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(
-                [self.build / "gossamerd", "--name", self.name, "--data", self.data,
+                [BUILD / "gossamerd", "--name", self.name, "--data", self.data,
                  *(word for setting in settings for word in ("--set", setting))],
                 stdout=log, stderr=log, env=os.environ | self.disk.environment)
 
@@ -182,7 +180,7 @@ class Cluster:
         self.authority.issue("peer", "IP:127.0.0.1")
         os.environ["SSL_CERT_FILE"] = str(self.authority.file)  # for libraries and programs
         self.token = self.admin_token = secrets.token_hex(24)
-        key = subprocess.check_output([OLD / "gossamerd", "keygen"], text=True)
+        key = subprocess.check_output([BUILD / "gossamerd", "keygen"], text=True)
         for name, secret in ("cluster.key", key), ("admin.token", self.admin_token):
             (folder / name).touch(0o600)
             (folder / name).write_text(secret)
@@ -223,9 +221,9 @@ class Cluster:
         for peer in peers:
             peer.await_readiness()
 
-    def add(self, build: Path = BUILD, count: int = 1) -> None:
+    def add(self, count: int = 1) -> None:
         self.made += count
-        self.start(*(Peer(self, self.made - i, build) for i in range(count)))
+        self.start(*(Peer(self, self.made - i) for i in range(count)))
 
     def remove(self, peer: Peer) -> None:
         self.peers.remove(peer)

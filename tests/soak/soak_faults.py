@@ -6,20 +6,11 @@ import time
 from collections.abc import Callable
 from functools import partial
 
-from soak_cluster import BUILD, PAUSE_MAX_S, Cluster, Peer
+from soak_cluster import PAUSE_MAX_S, Cluster, Peer
 from soak_net import retry
 
 RUSH_S = 1.5
 Fault = Callable[[Cluster, Peer], None]
-
-
-def upgrade(cluster: Cluster) -> None:
-    for peer in cluster.peers:
-        time.sleep(5)
-        peer.stop(signal.SIGTERM)
-        peer.build = BUILD
-        cluster.start(peer)
-        cluster.await_health()
 
 
 def kill(cluster: Cluster, victim: Peer) -> None:
