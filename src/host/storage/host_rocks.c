@@ -124,7 +124,7 @@ static enum status host_rocks_seal(struct host_rocks *rocks)
 
     host_rocks_reclaim_save(rocks);
     bytes_store_u64(seal, rocks->mark.commit + 1);
-    seal[SEAL_SIZE - 1] = STORE_FORMAT;
+    seal[SEAL_SIZE - 1] = rocks->format;
     rocks_put(rocks, FAMILY_DEFAULT, slice_text(SEAL_KEY), slice_of(seal, sizeof seal));
     return host_ledger_prepare(rocks);
 }

@@ -16,7 +16,8 @@
 #define FAMILY_DEFAULT STORE_FAMILY_COUNT /* the library's own; it holds the seal row alone */
 #define FAMILIES (STORE_FAMILY_COUNT + 1)
 #define SEAL_KEY "seal"
-#define SEAL_SIZE 9u /* bytes: number of the batch u64 | STORE_FORMAT u8 */
+#define FORMAT_OLDEST 3u /* that of 0.1.0 */
+#define SEAL_SIZE 9u     /* bytes: number of the batch u64 | STORE_FORMAT u8 */
 #define HOST_RECLAIM_RECENT 256u
 #define HOST_FLUSH_SPACE (16u << 20) /* bytes of disk for the memtables and a new log */
 
@@ -80,6 +81,7 @@ struct host_rocks {
     struct host_rewrite rewrite;
     pthread_mutex_t writing;   /* for settings.batch, the ledger and the mark */
     unsigned misses, unprobed; /* event loop: see host_rocks_get_cached */
+    uint8_t format;            /* of the rows; every batch records it */
     struct host_mark mark;     /* as of the last commit */
     uint64_t mark_written_ms;  /* monotonic time of the last replacement */
     int synced_fd;             /* owned; the file SYNCED of host_mark.h, or -1 */
@@ -103,6 +105,8 @@ bool host_rocks_begin(struct host_rocks *rocks) MUST_USE;
  * the store has failed. `is_of_core` is false for the engine's own commits. */
 enum status host_rocks_commit(struct host_rocks *rocks, enum status status,
                               bool is_of_core) MUST_USE;
+/* Raises `format` to STORE_FORMAT, with one commit for each step. OK, or the store has failed. */
+enum status host_rocks_migrate(struct host_rocks *rocks) MUST_USE;
 /* Adds a row to settings.batch as it is. */
 void host_rocks_put(struct host_rocks *rocks, const struct store_row *row);
 /* Adds a row to settings.batch, with a large body in a volume. OK, or why its body could not be

@@ -261,7 +261,8 @@ static enum status host_rocks_read_seal(struct host_rocks *rocks, uint64_t *comm
     if (status != STATUS_OK)
         return status;
     format = pin.value.size == SEAL_SIZE ? pin.value.data[SEAL_SIZE - 1] : 0;
-    if (format >= 3 && format <= STORE_FORMAT) {
+    if (format >= FORMAT_OLDEST && format <= STORE_FORMAT) {
+        rocks->format = (uint8_t)format;
         *commit = bytes_load_u64(pin.value.data);
     } else {
         status = pin.value.size == SEAL_SIZE || pin.value.size + 1 == SEAL_SIZE ? STATUS_UNSUPPORTED
@@ -393,6 +394,8 @@ static enum status host_rocks_verify(struct host_rocks *rocks, struct host_mark 
 {
     enum status status = host_rocks_read_seal(rocks, &found->commit);
 
+    if (status != STATUS_OK) /* a new store, or one whose rows were salvaged */
+        rocks->format = status == STATUS_MISSING && !*is_recovering ? STORE_FORMAT : FORMAT_OLDEST;
     if (status == STATUS_UNSUPPORTED) {
         snprintf(detail, HOST_DETAIL_SIZE,
                  "%.500s is not in storage format %d; run the version of gossamerd that wrote it, "
@@ -450,6 +453,11 @@ static enum status host_rocks_start_once(struct host_rocks *rocks, bool *is_reco
     if (status == STATUS_OK)
         status = host_ledger_tidy(rocks, detail);
     atomic_store(&rocks->is_failed, status != STATUS_OK);
+    if (status == STATUS_OK && host_rocks_migrate(rocks) != STATUS_OK)
+        status = host_fail(STATUS_IO, detail,
+                           "cannot convert %.500s to the new format; check the disk and its free "
+                           "space, and start again",
+                           rocks->database);
     if (status == STATUS_OK && rocks->has_lost_commits)
         host_rocks_free_orphans(rocks);
     if (status == STATUS_OK && host_rocks_reclaim_start(rocks) != STATUS_OK) {

@@ -258,6 +258,37 @@ static unsigned seal_format(struct host_rocks *rocks)
     return format;
 }
 
+TEST(test_every_earlier_format_is_migrated)
+{
+    const struct store_row marker = {
+        .family = STORE_SYS, .key = slice_text("together"), .value = slice_text("1")};
+
+    for (uint8_t format = FORMAT_OLDEST; format < STORE_FORMAT; format++) {
+        char directory[SCRATCH_SIZE];
+        struct host_rocks *rocks;
+        struct store_pin pin;
+        struct store store;
+        bool is_recovering;
+
+        scratch_make(directory);
+        assert_int_equal(open_in(directory, &rocks, &is_recovering), STATUS_OK);
+        rocks->format = format;
+        store = host_rocks_ports(rocks);
+        assert_int_equal(store.apply(store.context, &marker, 1), STATUS_OK);
+        assert_int_equal(put(rocks, "a", "one"), STATUS_OK);
+        assert_int_equal(seal_format(rocks), format);
+        host_rocks_close(rocks);
+        assert_int_equal(open_in(directory, &rocks, &is_recovering), STATUS_OK);
+        store = host_rocks_ports(rocks);
+        assert_false(is_recovering);
+        assert_int_equal(seal_format(rocks), STORE_FORMAT);
+        assert_int_equal(get(&store, "a", "one"), STATUS_OK);
+        assert_int_equal(store.get(store.context, STORE_SYS, marker.key, &pin), STATUS_MISSING);
+        host_rocks_close(rocks);
+        scratch_remove(directory);
+    }
+}
+
 /* Rows are spelled by the format of the whole store; the first one had no number in its seal. */
 TEST(test_another_format_is_refused)
 {
