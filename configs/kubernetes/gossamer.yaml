@@ -59,6 +59,9 @@ spec:
   replicas: 3
   # The cluster forms only when the first three pods are all running, so start them together.
   podManagementPolicy: Parallel
+  # Releases refuse each other, so a rolling update could wait for ever for its first pod to become ready. After a
+  # change, delete the pods: all at once for a new release, and otherwise one at a time (docs/how-to/upgrade.md).
+  updateStrategy: {type: OnDelete}
   selector:
     matchLabels: {app.kubernetes.io/name: gossamer}
   template:
