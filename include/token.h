@@ -2,8 +2,7 @@
  * good, so two lists merge by union in any order; the secret itself is kept nowhere.
  *
  * A token with the prefix "@NAME" belongs to the *application* NAME (docs/reference/apps.md). It
- * covers the namespaces NAME, NAME_kv and NAME_db0 to NAME_db15. A peer that does not know
- * applications finds no namespace in that prefix, and so allows nothing. */
+ * covers the namespaces NAME, NAME_kv and NAME_db0 to NAME_db15. */
 #ifndef GOSSAMER_TOKEN_H
 #define GOSSAMER_TOKEN_H
 

@@ -187,12 +187,6 @@ int cli_problem(const struct cli *cli, const struct cli_reply *reply)
         hint = "this is the token in GOSSAMER_TOKEN";
     if (hint && strstr(hint, "--consistency") && !(cli->command->options & OPTION(CONSISTENCY)))
         hint = "run `gossamer status`";
-    if (detail &&
-        (strcmp(detail, "there is no such route") == 0 ||
-         strstr(detail, "unknown query parameter")) &&
-        strcmp(cli->command->words, "curl") != 0)
-        hint = "the peer may be too old for this command: upgrade it, or use --addr with the API "
-               "port of a newer peer";
     if (reply->status == 404 && reply->body.size > 0 &&
         memmem(reply->body.data, reply->body.size, "no route matches ", 17))
         (void)cli_fail(code, "use the API port in --addr: 7480 unless http.listen is set",

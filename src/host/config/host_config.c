@@ -310,10 +310,9 @@ static void host_print_help(FILE *out, const struct host_setting *setting, int i
     bool has_choices = setting->kind == KIND_CHOICE;
     char help[512];
 
-    snprintf(help, sizeof help, "%s%s%s%s%s%s", setting->help, has_choices ? " (" : "",
+    snprintf(help, sizeof help, "%s%s%s%s%s", setting->help, has_choices ? " (" : "",
              has_choices ? setting->choices : "", has_choices ? ")" : "",
-             setting->flags & SETTING_BORN ? "; applies only when the cluster is created" : "",
-             setting->flags & SETTING_INERT ? " (obsolete, ignored)" : "");
+             setting->flags & SETTING_BORN ? "; applies only when the cluster is created" : "");
     for (const char *rest = help; *rest; rest += strspn(rest, " ")) {
         const char *space =
             strlen(rest) > (size_t)(98 - indent) ? memrchr(rest, ' ', (size_t)(99 - indent)) : NULL;
@@ -357,7 +356,7 @@ void host_config_dump(const struct host_config *config, FILE *out)
         const struct host_value *value = &config->values[i];
         const char *dot = strrchr(setting->key, '.');
 
-        if ((value->count == 0 || setting->flags & SETTING_INERT) && !value->from)
+        if (value->count == 0 && !value->from)
             continue;
         fprintf(out, "%*s%s: ", (int)host_print_groups(out, before, setting->key) * 2, "",
                 !dot ? setting->key : dot + 1);
@@ -384,7 +383,6 @@ void host_config_show(const struct host_config *config, struct edge_setting sett
             .is_plain = setting->kind == KIND_BOOL || setting->kind == KIND_COUNT ||
                         setting->kind == KIND_POWER,
             .from = value->from,
-            .is_fixed = (setting->flags & (SETTING_RESTART | SETTING_BORN)) != 0,
-            .is_inert = (setting->flags & SETTING_INERT) != 0};
+            .is_fixed = (setting->flags & (SETTING_RESTART | SETTING_BORN)) != 0};
     }
 }

@@ -30,8 +30,7 @@ enum host_kind {
 
 #define SETTING_RESTART 1u
 #define SETTING_BORN 2u
-#define SETTING_INERT 4u
-#define SETTING_SPACE 8u /* with BORN: afterwards it is a setting of namespace _default */
+#define SETTING_SPACE 4u /* with BORN: afterwards it is a setting of namespace _default */
 
 /* One row of proto/config.def. */
 struct host_setting {

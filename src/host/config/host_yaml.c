@@ -156,9 +156,6 @@ static void host_yaml_known(struct host_yaml *yaml, int id, struct fy_node *valu
 
     if (yaml->is_set[id])
         host_problem(problems, HOST_ERROR, place, "%s is set twice", setting->key);
-    else if (setting->flags & SETTING_INERT)
-        host_problem(problems, HOST_WARNING, place, "%s is obsolete and has no effect: %s",
-                     setting->key, setting->help);
     else if (!value || fy_node_is_null(value))
         host_problem(problems, HOST_WARNING, place, "%s has no value and is ignored", setting->key);
     if (!yaml->is_set[id])
@@ -364,9 +361,6 @@ void host_config_set(struct host_config *config, int id, const char *text, const
                                  (text[0] == '{' && text[size - 1] == '}'));
 
     host_config_clear(config, id, place.source);
-    if (setting->flags & SETTING_INERT)
-        host_problem(&config->problems, HOST_WARNING, &place,
-                     "%s is obsolete and has no effect: %s", setting->key, setting->help);
     if (is_flow || text[0] == '"' || text[0] == '\'')
         host_yaml_read(&(struct host_yaml){.config = config, .source = place.source},
                        slice_text(text), id, host_yaml_setting);

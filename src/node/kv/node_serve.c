@@ -70,8 +70,7 @@ void node_task_asked(struct node *node, uint64_t peer, const struct frame *frame
                     .kv.is_verify = asked->kind == OP_LOOKUP && asked->shows,
                     .consistency = (enum consistency)asked->consistency,
                     .sloppy = asked->sloppy,
-                    .condition =
-                        (uint8_t)(asked->condition | (asked->exclusive ? CONDITION_EXCLUSIVE : 0)),
+                    .condition = asked->condition,
                     .ns = asked->ns,
                     .key = asked->key,
                     .kv.context = asked->context,

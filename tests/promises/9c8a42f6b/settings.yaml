@@ -32,10 +32,6 @@ mesh:
   # secret_file: 
   # type of network, which selects the timeouts of failure detection (local|lan|wan)
   profile: lan
-  # a new peer always waits until its seeds respond (obsolete, ignored)
-  ready_timeout: 10s
-  # the size of UDP packets is fixed (obsolete, ignored)
-  datagram_max: 1350B
   # maximum number of peers in a cell (a group in which all peers know each other); a larger cluster
   # splits into cells; all peers must use the same value
   cell_max: 2048
@@ -288,8 +284,6 @@ storage:
   min_free: 512MiB
   # how often the background scrubber verifies every stored row
   scrub_period: 24h
-  # a peer always exits with status 74 when its store is lost (obsolete, ignored)
-  required: false
   # rebuild a corrupt store from the other replicas; if false, a peer with a corrupt store exits
   # with status 65
   refill: true
@@ -347,9 +341,6 @@ trace:
   # OpenTelemetry collector to send traces to, such as http://localhost:4318
   # otlp_url: 
 
-metrics:
-  # metrics are never labelled by peer (obsolete, ignored)
-  peer_labels_max: 50
 
 # treat unknown settings as errors; if false, they only cause warnings
 strict: true

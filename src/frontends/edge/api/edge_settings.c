@@ -27,8 +27,7 @@ void edge_settings_reply(struct edge_answer *answer, const struct result *result
                       EDGE_JSON({"value", settings_value(setting)},
                                 {"origin", setting->from ? edge_json_text(slice_text(setting->from))
                                                          : json_string("default")},
-                                {"needs_restart", json_boolean(setting->is_fixed)},
-                                {"has_effect", setting->is_inert ? json_false() : NULL}));
+                                {"needs_restart", json_boolean(setting->is_fixed)}));
     edge_json_reply(answer, 200, result,
                     EDGE_JSON({"peer", edge_json_label(&config->name)}, {"settings", settings}));
 }

@@ -8,7 +8,7 @@ static const struct edge_setting settings[] = {
     {.key = "mesh.seeds", .items = seeds, .count = 2, .is_list = true, .from = "--join"},
     {.key = "defaults.replicas", .items = number, .count = 1, .is_plain = true, .is_fixed = true},
     {.key = "http.value_max", .items = size, .count = 1},
-    {.key = "trace.otlp_url", .is_inert = true}};
+    {.key = "trace.otlp_url"}};
 
 TEST(test_settings)
 {
@@ -26,7 +26,7 @@ TEST(test_settings)
                       "\"needs_restart\":true}");
     assert_has(reply, "\"http.value_max\":{\"value\":\"1MiB\"");
     assert_has(reply, "\"trace.otlp_url\":{\"value\":null,\"origin\":\"default\","
-                      "\"needs_restart\":false,\"has_effect\":false}");
+                      "\"needs_restart\":false}");
     client_close(&client);
 }
 

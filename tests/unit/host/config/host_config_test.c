@@ -56,8 +56,6 @@ TEST(test_set)
     assert_int_equal(config->problems.errors, 1);
     assert_non_null(strstr(host_problems_text(&config->problems),
                            "--set http.idle_timeout: error: http.idle_timeout: a duration needs"));
-    host_config_set(config, SETTING_STORAGE_REQUIRED, "true", "--set storage.required");
-    assert_int_equal(config->problems.warnings, 1); /* obsolete */
     host_config_delete(config);
 }
 

@@ -75,8 +75,6 @@ TEST(test_settings)
         const struct host_setting *setting = host_setting((enum host_setting_id)i);
         char key[80], initial[80] = "";
 
-        if (setting->flags & SETTING_INERT)
-            continue;
         snprintf(key, sizeof key, "`%s`", setting->key);
         if (setting->initial[0])
             snprintf(initial, sizeof initial, "`%s`", setting->initial);
