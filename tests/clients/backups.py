@@ -3,6 +3,7 @@
 KEYS=N sets the number of keys with which the size of an incremental backup is measured.
 """
 import contextlib
+import ctypes
 import fcntl
 import http.client
 import http.server
@@ -12,6 +13,7 @@ import random
 import shutil
 import signal
 import socket
+import struct
 import subprocess
 import sys
 import tempfile
@@ -78,7 +80,7 @@ class Peer:
         assert done.returncode == code, done
         assert SECRET not in done.stdout + done.stderr
         self.messages = done.stderr
-        return done.stderr if code else json.loads(done.stdout)
+        return done.stderr if code else json.loads(done.stdout or "null")
 
     def directory(self, name):
         (self.folder / name).mkdir()
@@ -155,7 +157,7 @@ def test_an_incremental_backup_restores_what_a_full_one_would(a, b):
     assert a.kinds(folder) == "2b 3b"
     assert "needs its parent" in b.tool("restore", folder, "--key-file", key, code=1)
     assert "needs its parent" in a.tool(*backup, code=1)
-    assert b.api("GET", "/v1/namespaces/redis") is None
+    assert b.api("GET", "/v1/namespaces/media") is None
     (folder / "aside").rename(full["file"])
 
     assert "is encrypted" in b.tool("restore", folder, code=1)
@@ -266,6 +268,13 @@ def test_a_backup_without_a_snapshot_because_of_a_clock_is_partial(a, _):
         assert "not from one moment" in a.tool("backup", folder, "--keep", "1", port=port, code=8)
     assert len(list(folder.iterdir())) == 2
     assert "takes one file" in a.tool("restore", *folder.iterdir(), code=2)
+    assert "part of a transaction" in a.tool("backup", folder, "--verify", code=8)
+    assert "--force" in a.tool("restore", folder, code=4)
+    a.tool("restore", folder, "--force")
+    a.tool("backup", file := folder / "file")
+    with relay(a.http, lambda _, path: "snapshot" in path and (400, problem)) as port:
+        a.tool("backup", file, port=port, code=8)
+    assert a.tool("backup", file, "--verify") and len(list(folder.glob("file.*"))) == 1
 
 
 def test_no_backup_is_deleted_after_rows_were_lost(a, _):
@@ -642,7 +651,7 @@ def test_restored_keys_are_where_their_listener_looks(a, _):
         del older["listeners"]
         with relay(a.http, lambda _, path: path == "/v1/self" and (
                 200, json.dumps(older).encode())) as port:
-            a.tool("backup", archive, "--ns", "own", port=port)
+            a.tool("backup", archive, "--ns", "own", "--yes", port=port)
         assert other.tool("restore", archive)["written"] > 0 and read("eventual") == (200, b"v")
 
         a.redis("SET", "key", "v")
@@ -672,6 +681,147 @@ def test_mistakes_in_options_and_key_files_write_nothing(a, _):
     for encoding in ("utf-8-sig", "utf-16"):
         key.write_text(SECRET.upper() * 4 + "\r\n", encoding)
         a.tool("backup", folder / "file", "--verify", "--key-file", key)
+
+
+def readable_text(archive):
+    """Returns all blocks of an archive that is not encrypted."""
+    zstd, data, text = ctypes.CDLL("libzstd.so.1"), archive.read_bytes()[32:], b""
+    while data:
+        size, packed = struct.unpack(">II", data[4:12])
+        block = ctypes.create_string_buffer(size)
+        assert zstd.ZSTD_decompress(block, ctypes.c_size_t(size), data[28:28 + packed],
+                                    ctypes.c_size_t(packed)) == size
+        text, data = text + block.raw, data[28 + packed:]
+    return text.decode("latin-1")
+
+
+def routes(peer):
+    return {route["host"]: route for route in peer.tool("routes")["routes"]}
+
+
+def test_an_archive_without_a_key_has_no_secrets(a, _):
+    folder = a.directory("secrets")
+    (site := a.directory("site") / "index.html").write_text("private")
+    with contextlib.ExitStack() as stack:
+        old, new = (Peer(stack, folder / name) for name in ("old", "new"))
+        old.api("PUT", "/v1/s3/keys/all", json.dumps({"name": "own", "secret_access_key": SECRET}))
+        old.tool("backups", "set", "s3://b/p", "--no-wait", "--save", folder / "key",
+                 AWS_ACCESS_KEY_ID="other", AWS_SECRET_ACCESS_KEY="of-the-plan")
+        old.api("PUT", "/v1/routes/r", json.dumps({
+            "host": "r.example", "service": "r", "request_headers": {"X-Key": "of-the-route"},
+            "response_headers": {"X-Frame-Options": "DENY"}}))
+        old.tool("site", "deploy", site.parent, "s.example", "--basic-auth", "ada:password",
+                 "--set-header", "X-Key:of-the-site")
+        salt, digest = routes(old)["s.example"]["basic_auth"]["ada"].split("$")[-2:]
+        old.tool("backup", archive := folder / "plain")
+        assert "S3 keys: own" in old.messages and archive.stat().st_mode & 0o777 == 0o600
+        text = readable_text(archive)
+        assert "private" in text
+        for secret in SECRET, "of-the-", salt, digest, (folder / "key").read_text().strip():
+            assert secret not in text, secret
+        new.tool("restore", archive)
+        assert "S3 keys: own" in new.messages and "site-s.example" in new.messages, new.messages
+        assert routes(new)["r.example"]["response_headers"] == {"X-Frame-Options": "DENY"}
+        assert routes(new)["s.example"]["basic_auth"]["ada"].endswith("$" + "A" * 43)
+        new.tool("site", "deploy", site.parent, "s.example", "--basic-auth", "ada:another")
+        before = routes(new)["s.example"]
+        new.tool("restore", archive, "--replace")
+        assert routes(new)["s.example"] == before
+
+
+def test_a_readable_archive_never_replaces_an_encrypted_one(a, _):
+    folder, key = a.directory("sealed"), a.folder / "sealed.key"
+    a.tool("backups", "keygen", "--save", key)
+    a.api("PUT", "/v1/kv/sealed/k", "v")
+    backup = ("backup", "--ns", "sealed")
+    a.tool(*backup, folder / "file", "--key-file", key)
+    for words in (), ("--no-encryption", "--yes"):
+        assert "not overwritten" in a.tool(*backup, folder / "file", *words, code=2)
+    a.tool(*backup, folder / "file", "--verify", "--key-file", key)
+    a.tool(*backup, folder, "--key-file", key)
+    for _ in range(2):
+        a.tool(*backup, folder, "--no-encryption", "--keep", "1")
+    assert a.kinds(folder) == "1f 3f"
+
+
+def test_a_script_overwrites_only_an_archive_that_the_new_one_supersedes(a, b):
+    archive = a.folder / "nightly"
+    for peer in a, b:
+        peer.api("PUT", "/v1/kv/night/k", "v")
+    for _ in range(2):
+        a.tool("backup", archive, "--ns", "night")
+    assert "another cluster" in b.tool("backup", archive, "--ns", "night", code=4)
+    b.tool("backup", archive, "--ns", "night", "--yes")
+
+
+def write_every_kind(peer, text):
+    """Writes the same keys in each cluster."""
+    peer.api("PUT", "/v1/namespaces/lww", '{"conflict": "lww"}')
+    for ns in "plain", "lww":
+        peer.api("PUT", f"/v1/kv/{ns}/k", text)
+        peer.api("PUT", f"/v1/kv/{ns}/gone", text)
+        peer.api("PUT", f"/v1/kv/{ns}/{text}", text)
+    for words in (("incr", "plain/count", str(len(text))), ("sadd", "plain/set", text),
+                  ("hset", "plain/map", text, "v"), ("hset", "plain/map", "field", text),
+                  ("set", "plain/register", text), ("sadd", f"plain/set-{text}", "a", "b")):
+        peer.tool("crdt", *words)
+    (file := peer.folder / "file").write_bytes(text.encode() * MIB)
+    peer.tool("file", "put", file, "media/large")
+    for words in (("SET", "k", text), ("SET", "gone", text), ("SET", "changed", text),
+                  ("RPUSH", "large", *[text * 2000] * 50)):
+        assert peer.redis(*words)[0] in "+:"
+
+
+def read_every_kind(peer):
+    paths = [f"kv/{ns}/{key}" for ns in ("plain", "lww") for key in ("k", "gone")]
+    paths += [f"crdt/plain/{key}" for key in ("count", "set", "map", "register")]
+    found = [peer.api("GET", f"/v1/{path}") for path in paths]
+    found = [json.loads(body)["value"] if body and body[:1] == b"{" else body for body in found]
+    return [*found, peer.api("GET", "/v1/files/media/large"), peer.redis("STRLEN", "k"),
+            peer.redis("STRLEN", "gone"), peer.redis("LINDEX", "large", "7"),
+            peer.redis("TYPE", "changed")]
+
+
+def test_a_plain_restore_keeps_what_another_cluster_has_written(a, _):
+    folder = a.directory("foreign")
+    with contextlib.ExitStack() as stack:
+        ours, theirs = (Peer(stack, folder / name) for name in ("ours", "theirs"))
+        write_every_kind(ours, "ours")
+        write_every_kind(theirs, "theirs")  # later, so their timestamps are higher
+        for ns in "plain", "lww":
+            theirs.api("DELETE", f"/v1/kv/{ns}/gone")
+        for words in ("DEL", "gone", "changed"), ("SADD", "changed", "x"):
+            theirs.redis(*words)
+        theirs.tool("backup", archive := folder / "archive")
+        before = read_every_kind(ours)
+        assert ours.tool("restore", archive)["deleted"] == 0
+        assert read_every_kind(ours) == before
+        assert ours.api("GET", "/v1/kv/lww/theirs") == b"theirs"
+        ours.tool("crdt", "srem", "plain/set-theirs", "b")
+        ours.tool("restore", archive)  # a set that came from the archive is completed
+        assert json.loads(ours.api("GET", "/v1/crdt/plain/set-theirs"))["value"] == ["a", "b"]
+        ours.tool("restore", archive, "--replace")
+        assert ours.api("GET", "/v1/kv/plain/k") == b"theirs"
+
+
+def test_a_plain_restore_does_not_undo_a_revocation(a, _):
+    folder = a.directory("revoked")
+    (key := folder / "key").write_text(SECRET * 4)
+    with contextlib.ExitStack() as stack:
+        old, new = (Peer(stack, folder / name) for name in ("old", "new"))
+        old.api("PUT", "/v1/s3/keys/all", json.dumps({"name": "own", "secret_access_key": SECRET}))
+        old.api("PUT", "/v1/routes/r", '{"host": "r.example", "service": "r"}')
+        old.tool("backup", archive := folder / "archive", "--key-file", key)
+        new.tool("restore", archive, "--key-file", key)
+        assert routes(new) and new.tool("s3", "key", "list")["keys"]
+        new.api("DELETE", "/v1/s3/keys/all")
+        new.api("DELETE", "/v1/routes/r")
+        wait_until("the log has the revocation", lambda: b"remove" in new.api("GET", "/v1/audit"))
+        new.tool("restore", archive, "--key-file", key)
+        assert "S3 keys: own" in new.messages
+        assert not routes(new) and not new.tool("s3", "key", "list")["keys"]
+        new.tool("restore", archive, "--key-file", key, "--replace")
+        assert routes(new) and new.tool("s3", "key", "list")["keys"]
 
 
 def main():

@@ -85,6 +85,25 @@ static uint64_t backup_estimate(const struct cli *cli)
     return is_complete ? bytes : UINT64_MAX;
 }
 
+/* Refuses to overwrite an archive of another cluster, or with another key, unless the user has
+ * confirmed it. After the loss of a cluster, a script would otherwise destroy its last backup. */
+static int backup_check_replaced(const struct backup *backup, const json_t *header)
+{
+    const char *path = backup->cli->arguments[0];
+    bool is_encrypted = archive_may_be_encrypted(path);
+    json_auto_t *old = destination_header(path, is_encrypted ? backup->key.bytes : NULL);
+    const json_t *cluster = json_object_get(old, "founding_id");
+    bool is_superseded =
+        old ? !cluster || json_equal(cluster, json_object_get(header, "founding_id"))
+            : !is_encrypted;
+
+    if (is_superseded || backup->cli->options[OPTION_YES] || cli_is_asked(backup->cli))
+        return CLI_DONE;
+    return cli_fail(CLI_CONFLICT, "choose another file name, or pass --yes",
+                    "the backup in %s %s; it was not overwritten", path,
+                    old ? "is from another cluster" : "has another key");
+}
+
 static int backup_create(struct backup *backup, const json_t *header)
 {
     struct destination_plan *plan = &backup->plan;
@@ -105,6 +124,8 @@ static int backup_create(struct backup *backup, const json_t *header)
         code = destination_plan(&backup->destination, plan);
     else
         snprintf(plan->path, sizeof(plan->path), "%s", backup->cli->arguments[0]);
+    if (!backup->has_destination && archive_identify(plan->path) == STATUS_OK)
+        code = backup_check_replaced(backup, header);
     if (code != CLI_DONE || chain_create(&backup->writer, plan->path, backup->key.bytes,
                                          plan->parent[0] ? plan->parent : NULL))
         return code;
