@@ -16,6 +16,7 @@ struct restore {
     char ns[NS_SIZE_MAX + 1];          /* flow.ns as a string */
     uint8_t name_buffer[KEY_SIZE_MAX]; /* for flow.name */
     json_t *namespaces;                /* the set of those in the archive */
+    json_t *saved;                     /* the entries of its SETTINGS block, by namespace */
     struct cli_seeded seeded;
     struct cli_listeners listeners;
     bool has_listeners; /* they have been opened */
@@ -75,8 +76,8 @@ static void restore_survey_settings(struct restore *restore, struct slice bytes)
     json_array_foreach (list, at, space) {
         const char *name = cli_string(space, "namespace");
 
-        if (name)
-            (void)json_object_set_new(restore->namespaces, name, json_true());
+        (void)json_object_set_new(restore->namespaces, name, json_true());
+        (void)json_object_set(restore->saved, name, space);
     }
 }
 
@@ -198,6 +199,50 @@ static int restore_examine(struct restore *restore)
     restore->gives_access = percent == 100 && restore_has_no_past(cli);
     json_object_foreach (used, name, value)
         restore->gives_access &= name[0] == '_';
+    return code;
+}
+
+/* Returns whether a namespace is an empty Redis database with the settings that a peer gives it. */
+static bool restore_is_unused_database(const struct restore *restore, const char *name,
+                                       const char *first)
+{
+    const json_t *space = json_object_get(restore->existing, name);
+    json_auto_t *own = cli_space_own(space);
+    unsigned long number;
+
+    (void)json_object_del(own, "placement");
+    return ((first && strcmp(name, first) == 0) ||
+            (strncmp(name, "db", 2) == 0 && cli_number(name + 2, 15, &number))) &&
+           json_object_size(own) == 1 && cli_has_text(own, "conflict", "strong") &&
+           !json_object_get(space, "history_since") && cli_census_is_empty(restore->cli, name);
+}
+
+/* Gives unused Redis databases the archive's settings. Nobody has chosen their current ones, with
+ * which they would refuse eventual keys. */
+static int restore_reset_databases(const struct restore *restore)
+{
+    json_auto_t *self = cli_get_quietly(restore->cli, "/v1/self");
+    const char *first = cli_string(json_object_get(self, "listeners"), "redis"), *name;
+    const char *usual = cli_string(
+        json_object_get(json_object_get(restore->saved, "_default"), "settings"), "conflict");
+    int code = CLI_DONE;
+    json_t *value;
+
+    json_object_foreach (restore->namespaces, name, value) {
+        json_auto_t *list = NULL;
+        json_t *own;
+
+        if (code != CLI_DONE || (restore->ns[0] && strcmp(name, restore->ns) != 0) ||
+            !restore_is_unused_database(restore, name, first))
+            continue;
+        value = json_deep_copy(json_object_get(restore->saved, name));
+        list = value ? json_pack("[o]", value)
+                     : json_pack("[{s:s, s:{}}]", "namespace", name, "settings");
+        own = json_object_get(json_array_get(list, 0), "settings");
+        if (!json_object_get(own, "conflict"))
+            (void)json_object_set_new(own, "conflict", json_string(usual ? usual : "siblings"));
+        code = cli_settings_set(restore->cli, list, name, true);
+    }
     return code;
 }
 
@@ -490,6 +535,7 @@ int cli_restore(struct cli *cli)
                               .seeded.sketches.max = ARCHIVE_BLOCK_MAX,
                               .listeners.cli = cli,
                               .namespaces = json_object(),
+                              .saved = json_object(),
                               .metadata = json_object(),
                               .existing = json_object(),
                               .left_out = json_object(),
@@ -513,6 +559,8 @@ int cli_restore(struct cli *cli)
     if (code == CLI_DONE)
         code = restore_examine(&restore);
     if (code == CLI_DONE)
+        code = restore_reset_databases(&restore);
+    if (code == CLI_DONE)
         code = restore_rows(&restore, &chain);
     if (code != CLI_DONE && restore.flow.rows > 0)
         fprintf(stderr, "note: %llu rows were restored; it is safe to run the restore again\n",
@@ -530,6 +578,7 @@ int cli_restore(struct cli *cli)
     json_decref(restore.empty);
     backup_restore_close(&restore.flow);
     json_decref(restore.namespaces);
+    json_decref(restore.saved);
     chain_close(&chain);
     return code;
 }
