@@ -591,6 +591,7 @@ struct op_backups {
     uint64_t taken_ms; /* BACKUP_VERIFIED: the time of the backup; an older one changes nothing */
     enum backup_record record;
     bool is_write;
+    bool is_agent; /* the client is a backup agent that polls */
 };
 
 /* A request. Its slices live as long as the event that carries it. The node copies those that it
@@ -887,7 +888,8 @@ struct result_space {
     uint64_t history_ms, history_bytes; /* as in struct op_space */
     uint64_t history_used;              /* bytes of retained versions, approximately */
     uint64_t since_ms;                  /* the earliest time that can be read; 0: none yet */
-    uint8_t replicas_next; /* the replication factor to which it is changing; 0: none */
+    uint8_t replicas_next;    /* the replication factor to which it is changing; 0: none */
+    uint8_t replicas_missing; /* of `full.replicas`, those for which there is no peer */
     bool has_object_lock;
     bool is_counting; /* `used` is too low, because no total has arrived yet */
     bool is_exact;    /* otherwise `keys` is an average of the replicas, which may be lagging */

@@ -25,6 +25,7 @@
 #include "host_reload.h"
 #include "host_setup.h"
 #include "host_shared.h"
+#include "host_warnings.h"
 #include "net/host_bind.h"
 #include "net/host_conn.h"
 #include "net/host_dns.h"
@@ -132,6 +133,7 @@ static int host_start_rooms(struct host *host, struct host_sockets *sockets, con
 
     config.configure = host_reload;
     config.audit = host_audit;
+    config.warnings = host_warnings;
     config.shared_notify = host->shared_notify = host_shared_map();
     host->edge = edge_new(&config);
     host->udp = host_udp_open(host, sockets->udp, sockets->mesh_count);

@@ -246,7 +246,7 @@ int cli_plan_run(struct cli *cli)
 
     for (bool was_reached = true;; cli_sleep_ms(POLL_MS)) {
         const struct cli_request request = {
-            .method = "GET", .path = "/v1/backups", .is_quiet = !was_reached};
+            .method = "GET", .path = "/v1/backups?agent=true", .is_quiet = !was_reached};
         json_auto_t *state = NULL, *attempt = json_object();
         cli_reply_auto reply = {0};
         int code = cli_ask(cli, &request, &reply);

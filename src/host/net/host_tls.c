@@ -254,6 +254,23 @@ enum status host_tls_add(struct host_tls **first, const struct host_tls_paths *p
     return host_tls_open(last, paths, detail);
 }
 
+static uint64_t tls_time_ms(const ASN1_TIME *time)
+{
+    struct tm parts;
+    time_t seconds = ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0;
+
+    return seconds > 0 ? (uint64_t)seconds * 1000 : 0;
+}
+
+const char *host_tls_validity(const struct host_tls *tls, uint64_t *from_ms, uint64_t *until_ms)
+{
+    const X509 *cert = tls->context ? SSL_CTX_get0_certificate(tls->context) : NULL;
+
+    *from_ms = cert ? tls_time_ms(X509_get0_notBefore(cert)) : 0;
+    *until_ms = cert ? tls_time_ms(X509_get0_notAfter(cert)) : 0;
+    return cert ? tls->cert : NULL;
+}
+
 bool host_tls_has_files(const struct host_tls *tls)
 {
     return tls->context != NULL;

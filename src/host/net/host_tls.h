@@ -57,6 +57,8 @@ enum status host_tls_add(struct host_tls **first, const struct host_tls_paths *p
 /* host_tls_has_files returns false for a set to which host_tls_add has added nothing. Such a set
  * must not be reloaded. */
 bool host_tls_has_files(const struct host_tls *tls);
+/* Gets the times between which a certificate is valid, and returns its file. NULL: it has none. */
+const char *host_tls_validity(const struct host_tls *tls, uint64_t *from_ms, uint64_t *until_ms);
 /* host_tls_next returns the next certificate of a list, or NULL. */
 struct host_tls *host_tls_next(const struct host_tls *tls);
 /* host_tls_close frees a whole list; every connection must have been deleted before. */

@@ -81,6 +81,11 @@ static void space_get(struct node *node, struct slice name, struct result *resul
         return;
     }
     node_space_describe(node, name, row);
+    row->replicas_missing = row->full.replicas;
+    place_each (peer, node->place)
+        if (row->replicas_missing > 0 && peer->weight > 0 && peer->state != PLACE_JOINING &&
+            peer->state != PLACE_OUT && peer->state != PLACE_GONE)
+            row->replicas_missing--;
     result->spaces.items = row;
     result->spaces.count = 1;
 }

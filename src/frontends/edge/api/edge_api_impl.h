@@ -114,6 +114,9 @@ edge_render edge_files_put_reply, edge_files_get_reply, edge_files_delete_reply,
 edge_build edge_history_list, edge_purge;
 edge_render edge_history_reply, edge_purge_reply;
 /* edge_jobs.c */
+#define EDGE_JOB_ID_SIZE (32 + NAME_SIZE_MAX)
+/* Returns the job's kind followed by its peer, or for a move, by its namespace. */
+const char *edge_job_id(const struct result_job *job, char id[EDGE_JOB_ID_SIZE]);
 edge_build edge_named, edge_job_cancel, edge_job_change, edge_weight;
 edge_finish edge_job_change_body, edge_weight_body;
 edge_render edge_erase_reply, edge_jobs_reply, edge_weight_reply;
@@ -171,6 +174,20 @@ edge_render edge_settings_reply, edge_settings_changed;
 edge_build edge_sql, edge_indexes, edge_index_change;
 edge_finish edge_sql_body;
 edge_render edge_sql_reply, edge_indexes_reply;
+/* edge_survey.c: the state of a request for GET /v1/cluster */
+struct edge_survey {
+    struct flow flow;
+    bool is_admin;
+    bool is_partial;  /* not all scheduled jobs could be read */
+    json_t *warnings; /* owned; those that the flow has found, or NULL without one */
+    /* Private. */
+    const struct edge *edge;
+    json_t *namespaces; /* owned; the names of the strong ones */
+    size_t listed;      /* how many of them have been read */
+    uint8_t after[KEY_SIZE_MAX];
+};
+enum edge_verdict edge_survey(struct edge_call *call);
+
 /* edge_summary.c */
 edge_render edge_summary_reply;
 /* edge_table.c */

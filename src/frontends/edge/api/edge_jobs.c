@@ -102,15 +102,12 @@ enum edge_verdict edge_job_change_body(struct edge_call *call, struct slice body
     return VERDICT_OP;
 }
 
-#define JOB_ID_SIZE (32 + NAME_SIZE_MAX)
-
-/* Returns the job's kind followed by its peer, or for a move, by its namespace. */
-static const char *job_id(const struct result_job *job, char id[JOB_ID_SIZE])
+const char *edge_job_id(const struct result_job *job, char id[EDGE_JOB_ID_SIZE])
 {
     struct slice name =
         job->kind == JOB_MOVE ? job->about : slice_of(job->name.text, job->name.size);
 
-    snprintf(id, JOB_ID_SIZE, "%s-%.*s", job_kind_name(job->kind), (int)name.size,
+    snprintf(id, EDGE_JOB_ID_SIZE, "%s-%.*s", job_kind_name(job->kind), (int)name.size,
              (const char *)name.data);
     return id;
 }
@@ -126,9 +123,9 @@ static json_t *job_json(const struct result_job *job)
     bool has_eta = job->total && job->rate && (left > 0 || job->parts_done == job->parts_total);
     bool counts_keys =
         job->kind == JOB_DELETE || job->kind == JOB_ROLLBACK || job->kind == JOB_MOVE;
-    char id[JOB_ID_SIZE];
+    char id[EDGE_JOB_ID_SIZE];
 
-    edge_json_put(object, "id", json_string(job_id(job, id)));
+    edge_json_put(object, "id", json_string(edge_job_id(job, id)));
     edge_json_put(object, "kind", json_string(job_kind_name(job->kind)));
     edge_json_put(object, "state", json_string(states[job->state]));
     edge_json_put(object, "peer", edge_json_label(&job->name));
@@ -153,7 +150,7 @@ static json_t *job_json(const struct result_job *job)
 /* Refuses an order for the job `replicas-PEER`, because that peer did not reply. */
 static void jobs_refuse_stalled(struct edge_answer *answer, const struct result *result)
 {
-    char id[JOB_ID_SIZE];
+    char id[EDGE_JOB_ID_SIZE];
     const char *dash = strchr(edge_text_copy(id, sizeof(id), answer->slot->filter), '-');
     const char *peer = dash ? dash + 1 : id;
     struct edge_fault fault;
@@ -169,7 +166,7 @@ void edge_jobs_reply(struct edge_answer *answer, const struct result *result)
 {
     struct slice wanted = answer->slot->filter;
     json_auto_t *jobs = json_array();
-    char id[JOB_ID_SIZE];
+    char id[EDGE_JOB_ID_SIZE];
 
     if (result->status == STATUS_UNREACHABLE) {
         jobs_refuse_stalled(answer, result);
@@ -178,7 +175,8 @@ void edge_jobs_reply(struct edge_answer *answer, const struct result *result)
     if (edge_answer_failure(answer, result))
         return;
     for (uint32_t i = 0; i < result->jobs.count; i++)
-        if (!wanted.size || slice_equal(wanted, slice_text(job_id(&result->jobs.items[i], id))))
+        if (!wanted.size ||
+            slice_equal(wanted, slice_text(edge_job_id(&result->jobs.items[i], id))))
             edge_json_add(jobs, job_json(&result->jobs.items[i]));
     if (!wanted.size)
         edge_json_reply(answer, 200, result,
@@ -198,7 +196,7 @@ void edge_jobs_reply(struct edge_answer *answer, const struct result *result)
 
 void edge_job_reply(struct edge_answer *answer, const struct result *result)
 {
-    char id[JOB_ID_SIZE];
+    char id[EDGE_JOB_ID_SIZE];
 
     if (result->kind == OP_ROLLBACK && result->jobs.items[0].state != JOB_RUNNING) {
         edge_json_reply(answer, 200, result, job_json(&result->jobs.items[0]));
@@ -207,7 +205,7 @@ void edge_job_reply(struct edge_answer *answer, const struct result *result)
     edge_answer_head(answer, 202);
     edge_answer_route(answer, result);
     edge_put_header(&answer->out, "Location: /v1/jobs/",
-                    slice_text(job_id(result->jobs.items, id)));
+                    slice_text(edge_job_id(result->jobs.items, id)));
     edge_answer_no_store(answer);
     edge_answer_json(answer, job_json(&result->jobs.items[0]));
 }

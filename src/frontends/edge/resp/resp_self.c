@@ -244,5 +244,6 @@ RESP_RENDER(resp_replicas)
     is_single = space->consistency == CONSISTENCY_ONE && space->conflict != CONFLICT_STRONG;
     if (call->command->arity == 4)
         EDGE_PUT(call->out, "*2\r\n:1\r\n");
-    return resp_reply_number(call, is_single ? 0 : space->replicas / 2);
+    return resp_reply_number(
+        call, is_single ? 0 : (space->replicas - result->spaces.items[0].replicas_missing) / 2);
 }

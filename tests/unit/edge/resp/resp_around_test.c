@@ -45,6 +45,10 @@ TEST(test_wait_counts_no_replica_that_a_write_has_not_waited_for)
     assert_true(redis_ask(&client, "WAITAOF 1 2 0"));
     redis_reply(&client, &result);
     redis_hears(&client, "*2\r\n:1\r\n:1\r\n");
+    space.replicas_missing = 2; /* a cluster of one peer */
+    assert_true(redis_ask(&client, "WAIT 1 0"));
+    redis_reply(&client, &result);
+    redis_hears(&client, ":0\r\n");
     assert_false(redis_ask(&client, "WAITAOF 2 0 0"));
     assert_has(client_take(&client), "out of range");
     client_close(&client);
