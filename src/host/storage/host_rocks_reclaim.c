@@ -18,7 +18,7 @@
 #include "os/host_memory.h"
 
 #define MIB (UINT64_C(1) << 20)
-#define DELETED_KEY "deleted" /* beside the seal row; older versions ignore it */
+#define DELETED_KEY "deleted" /* beside the seal row */
 #define PURGED_KEY "purged"   /* one byte: a purge awaits its pass */
 #define DELETED_MIN (4 * MIB)
 #define DELETED_PART 16u      /* a pass is due when this part of the store was deleted */

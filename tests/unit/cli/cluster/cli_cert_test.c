@@ -56,7 +56,7 @@ TEST(test_status_and_doctor_warn)
         LISTED(SOON "," SOON "," SOON "," SOON "," SOON "," SOON "," OLD, command);
         assert_has(told.out, "the certificate for old expired at");
         assert_has(told.out, "2 more certificates need attention");
-        RUN(NULL, NULL, command); /* an older peer answers 404 */
+        RUN(NULL, NULL, command); /* the listing fails */
         assert_null(strstr(told.out, "certificate"));
         assert_string_equal(told.err, "");
     }

@@ -35,7 +35,7 @@ TEST_WITH(test_machines, set_up, tear_down)
                    "gossamer_disk_size_bytes 1000000000\ngossamer_disk_free_bytes 500000000\n"
                    "gossamer_store_commit_microseconds 900\n");
     expect_found("");
-    doctor_machine(&doctor, "a", ""); /* an older peer */
+    doctor_machine(&doctor, "a", ""); /* it reports nothing */
     expect_found("");
     doctor_machine(&doctor, "a", "x 1\ngossamer_clock_wrong_seconds 7\n");
     expect_found("the clock of a is off by 7 s");

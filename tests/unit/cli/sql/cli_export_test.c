@@ -106,16 +106,3 @@ TEST(test_nothing_is_dropped_silently)
     tool(&result, "export", "a\" --", NULL);
     assert_int_equal(result.code, CLI_USAGE);
 }
-
-TEST(test_a_peer_without_sql)
-{
-    struct told result;
-
-    QUERY(&result, "404 Not Found",
-          "{\"title\":\"Not found\",\"detail\":\"there is no such route\"}", "export", "app");
-    assert_has(result.err, "too old for this command");
-    QUERY(&result, "400 Bad Request",
-          "{\"title\":\"Unknown parameter\",\"detail\":\"unknown query parameter at\"}", "export",
-          "app");
-    assert_has(result.err, "too old for this command");
-}

@@ -262,6 +262,7 @@ TEST(test_every_earlier_format_is_migrated)
 {
     const struct store_row marker = {
         .family = STORE_SYS, .key = slice_text("together"), .value = slice_text("1")};
+    const struct store_row row = {.family = STORE_OBJ, .key = slice_text("a")};
 
     for (uint8_t format = FORMAT_OLDEST; format < STORE_FORMAT; format++) {
         char directory[SCRATCH_SIZE];
@@ -282,8 +283,11 @@ TEST(test_every_earlier_format_is_migrated)
         store = host_rocks_ports(rocks);
         assert_false(is_recovering);
         assert_int_equal(seal_format(rocks), STORE_FORMAT);
-        assert_int_equal(get(&store, "a", "one"), STATUS_OK);
-        assert_int_equal(store.get(store.context, STORE_SYS, marker.key, &pin), STATUS_MISSING);
+        assert_int_equal(host_rocks_get_by(rocks, rocks->settings.read_blocking, &marker, &pin),
+                         STATUS_MISSING);
+        assert_int_equal(host_rocks_get_by(rocks, rocks->settings.read_blocking, &row, &pin),
+                         STATUS_OK);
+        store.release(store.context, &pin);
         host_rocks_close(rocks);
         scratch_remove(directory);
     }
