@@ -230,6 +230,18 @@ static bool gc_keeps_retry(struct node *node, struct slice row_key)
            gc_keeps_for(node, row_key, crdt_object_stamp_max(&node->object_a), ROW_RETRY_TTL_MS);
 }
 
+/* Returns whether the row is an idempotency record that may only seem to have expired. */
+static bool gc_doubts_retry(struct node *node, struct slice row_key)
+{
+    struct row row;
+
+    if (!node_clock_keeps_retries(node) || !node_row_split(row_key, &row.ns, &row.name) ||
+        !row_is_retry(&row) || crdt_object_next_expiry(&node->object_a, 0) > node->wall_ms)
+        return false;
+    node_gc_due_by(node, bytes_load_u64(row_key.data), node->wall_ms + ROW_RETRY_TTL_MS / 10);
+    return true;
+}
+
 static uint8_t *gc_written(const struct node *node, struct slice row_key)
 {
     return &node->state.gc->written[hash_xxh64(0, row_key.data, row_key.size) %
@@ -356,7 +368,7 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
 
     *item = (struct gc_item){.prefix = bytes_load_u64(row->key.data),
                              .id = node_gc_row_id(node, row->key)};
-    if (!node_gc_decode(node, row))
+    if (!node_gc_decode(node, row) || gc_doubts_retry(node, row->key))
         return true;
     if (node_clock_may_misjudge(node, &node->object_a, CONSISTENCY_ONE)) {
         node_gc_note(node, row->key, &node->object_a);

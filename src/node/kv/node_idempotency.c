@@ -328,7 +328,7 @@ static void idempotency_looked(struct node *node, struct node_task *task, struct
         return;
     }
     for (uint16_t i = 0; i < node->object_a.value_count; i++)
-        if (crdt_value_is_live(&node->object_a, &node->object_a.values[i], node_wall_ms(node)))
+        if (node_record_is_live(node, &node->object_a, i))
             idempotency_view_add(&view, task, &node->object_a.values[i], &body);
     if (view.has_mismatch) {
         node_finish(node, task, &mismatch);

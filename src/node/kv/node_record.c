@@ -196,6 +196,12 @@ bool node_idempotency_may_repeat(const struct op *op)
     return op->idempotency.size > 0 || op->kv.once.stamp > 0 || node_update_is_repeatable(op);
 }
 
+bool node_record_is_live(const struct node *node, const struct crdt_object *record, uint16_t at)
+{
+    return crdt_value_is_live(record, &record->values[at],
+                              node_clock_keeps_retries(node) ? 0 : node_wall_ms(node));
+}
+
 bool node_record_is_done(struct node *node, struct slice row)
 {
     struct crdt_object *object = &node->object_c;
@@ -204,7 +210,7 @@ bool node_record_is_done(struct node *node, struct slice row)
     if (crdt_object_decode(row, object) != STATUS_OK)
         return false;
     for (uint16_t i = 0; i < object->value_count; i++)
-        if (crdt_value_is_live(object, &object->values[i], node_wall_ms(node)) &&
+        if (node_record_is_live(node, object, i) &&
             node_record_read(object->values[i].body, &record) && record.is_done)
             return true;
     return false;

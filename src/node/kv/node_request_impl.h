@@ -147,6 +147,8 @@ struct slice node_record_value(struct slice meta);
 bool node_record_is_restored(const struct node_task *task, const struct crdt_value *stored);
 void node_record_write(struct writer *out, const struct node_record *value);
 bool node_record_read(struct slice bytes, struct node_record *value);
+/* Returns whether the value `at` of an idempotency record still counts. */
+bool node_record_is_live(const struct node *node, const struct crdt_object *record, uint16_t at);
 bool node_record_keep(struct node_task *task, const struct node_outcome *outcome);
 struct node_outcome *node_record_kept(struct node *node, const struct node_task *task);
 bool node_idempotency_may_repeat(const struct op *op);

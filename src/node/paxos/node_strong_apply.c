@@ -4,6 +4,7 @@
  * A change whose name is already in the row is not applied again. It gets its first reply,
  * whichever peers it came through. */
 #include "node_strong_impl.h"
+#include "rows.h"
 
 /* A write with a causal context applies only if the value is still the one that the client read. */
 static enum status apply_check_context(struct node *node, const struct op *op,
@@ -280,6 +281,15 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
     return true;
 }
 
+/* Renews the idempotency key of a transaction if it may only seem to have expired. */
+static void apply_renew_retry(struct node *node, const struct op *op, struct crdt_object *object)
+{
+    if (node_clock_keeps_retries(node) &&
+        row_is_retry(&(struct row){.ns = op->ns, .name = op->key}) &&
+        !crdt_object_is_dead(object, 0) && crdt_object_is_dead(object, node_wall_ms(node)))
+        object->values[0].expires = node_wall_ms(node) + ROW_RETRY_TTL_MS;
+}
+
 /* The first round that finds a value expired deletes it, so that no later read can see it. */
 static bool apply_expiry(struct node *node, struct crdt_object *object, struct crdt_order *order,
                          uint64_t version)
@@ -532,6 +542,7 @@ bool node_strong_apply(struct node *node, struct node_task *round)
     if (order.version <= 1 && node_strong_collected(node, round) > order.forgotten)
         order.forgotten = node_strong_collected(node, round); /* some acceptors may have no row */
     base.revision = order.revision;
+    apply_renew_retry(node, &round->op, object);
     base.is_changed = base.is_chosen && order.lock.stamp == 0 &&
                       apply_expiry(node, object, &order, round->round.version + 1);
     apply_note_expiry(node, round, order.revision, base.is_changed);

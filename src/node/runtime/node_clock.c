@@ -21,6 +21,7 @@
  * forward is ambiguous: the wall clock may be wrong, or a hypervisor may have stopped the steady
  * clock. The peer then learns the time again, as after a start. */
 #include "node_core_impl.h"
+#include "rows.h"
 
 #define NEAR_MS 5000             /* clocks that differ by less support each other */
 #define AGREE_MS 1000            /* and those that do by less than this are right */
@@ -224,7 +225,19 @@ uint64_t node_clock_take(struct node *node, uint64_t wall_ms)
             clock->ahead_ms = clock_apart(own, clock->agreed) < AGAIN_MS ? 0 : own - clock->agreed;
         clock_compare(node, NULL);
     }
+    if (clock->used != 0 && own - clock->ahead_ms - clock->used >= NEAR_MS)
+        clock->skipped = node->now;
+    clock->used = own - clock->ahead_ms;
     return node_wall(node, wall_ms);
+}
+
+bool node_clock_keeps_retries(const struct node *node)
+{
+    instant since = node->clocks.skipped;
+
+    if (since == 0 && node->boot_counter <= 1)
+        return false;
+    return node->now < (since ? since : node->started) + INSTANT_MS(ROW_RETRY_TTL_MS);
 }
 
 uint64_t node_wall(const struct node *node, uint64_t wall_ms)

@@ -32,6 +32,8 @@ struct node_clock {
     uint64_t rewound;     /* the highest timestamp from which it was, or 0 */
     instant jumped;       /* when the samples were last discarded; older answers are ignored */
     instant leapt;        /* when the wall clock skipped over a minute, or a downtime did; or 0 */
+    int64_t used;         /* node_wall minus the steady clock, at the last event */
+    instant skipped;      /* when that last rose by seconds; or 0 */
     instant contested;    /* when a member reported a different time; 0 once a majority agrees */
     instant asked, since; /* the last question about them; the first of this uncertainty, or 0 */
 };

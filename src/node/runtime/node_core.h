@@ -115,6 +115,9 @@ void node_clock_heard(struct node *node, const struct swim_from *sender,
                       const struct message_ack *ack);
 /* Tells whether it is known what time it is; brings what most clocks say up to date. */
 bool node_clock_is_known(struct node *node);
+/* Returns whether idempotency records count although they have expired, because the time may have
+ * jumped forward during their life: this peer has seen a jump, or has restarted. */
+bool node_clock_keeps_retries(const struct node *node);
 /* Makes the time unknown and discards all samples. node_wall continues from the previous time. */
 void node_clock_doubt(struct node *node);
 /* Another peer can be asked now. */

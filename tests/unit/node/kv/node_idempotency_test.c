@@ -375,6 +375,23 @@ TEST(test_a_record_ends_after_ten_minutes)
     net_delete(net);
 }
 
+/* The third peer adopts the time of the two whose clocks jump. */
+TEST(test_a_jump_of_the_clocks_ends_no_record)
+{
+    struct net *net = net_formed(3, 3);
+    struct op op = keyed(OP_PUT, "k", "v", "key-1");
+    uint64_t etag = net_do(net, 0, &op)->etag;
+
+    net->wall_ahead_ms[0] = net->wall_ahead_ms[1] = 3600000;
+    net_run(net, 120000); /* garbage collection has had its chance */
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_equal(net_do(net, i, &op)->etag, etag);
+    net_run(net, 601000);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_true(net->reply.etag != etag);
+    net_delete(net);
+}
+
 TEST(test_a_delete_with_a_key_works_on_full_disks)
 {
     for (unsigned is_strong = 0; is_strong < 2; is_strong++) {

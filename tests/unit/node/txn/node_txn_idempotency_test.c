@@ -126,3 +126,20 @@ TEST(test_a_peer_that_starts_with_a_wrong_clock_does_not_repeat_a_transaction)
         net_delete(net);
     }
 }
+
+TEST(test_a_jump_of_all_clocks_does_not_repeat_a_transaction)
+{
+    struct net *net = strong_net(3);
+    struct op op = set_once("k", "order-7"), later = net_op(OP_PUT, "k", "later");
+
+    later.ns = op.ns;
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 1, &later)->status, STATUS_OK);
+    for (unsigned i = 0; i < 3; i++)
+        net->wall_ahead_ms[i] = 3600000;
+    net_run(net, 120000);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    later.kind = OP_GET;
+    assert_string_equal(net_do(net, 1, &later)->bodies[0], "later");
+    net_delete(net);
+}
