@@ -207,8 +207,9 @@ struct result_cluster {
     uint64_t stamps_ahead_ms; /* how far a wrong clock has left new timestamps ahead, or 0 */
     struct label future_history; /* a namespace whose history begins in the future, or empty */
     uint32_t seeds, seeds_silent;
-    struct label other_release; /* a peer that is refused because of its release, or empty */
-    bool is_split;        /* this peer recently met a second cluster with the same key */
+    struct label other_release;    /* a peer that is refused because of its release, or empty */
+    struct address former_address; /* where the others last knew this peer; family 0: unchanged */
+    bool is_split;                 /* this peer recently met a second cluster with the same key */
     uint64_t key_id_seen; /* a cluster key id that peers used and we do not have, 0: none */
     uint64_t key_id_ours;
     struct address key_from; /* who used it */

@@ -70,7 +70,8 @@ struct self_record {
     uint64_t boot_counter; /* grows with each opening of the store */
     uint64_t actor;        /* clock actor of this opening */
     uint64_t epoch;        /* packet epoch of this process */
-    uint16_t flags;        /* the bits SELF_LEFT to SELF_LOST_ROWS */
+    uint16_t flags;        /* the bits SELF_LEFT to SELF_OVERTAKES */
+    uint64_t overtaken;    /* epoch of another process with this key whose record was newer; or 0 */
     uint8_t protocol_min, protocol_max;
     uint8_t address_count; /* 1 to 3 */
     struct address addresses[SELF_ADDRESSES_MAX];
@@ -85,6 +86,7 @@ struct self_record {
 #define SELF_FULL 2u                          /* its disk takes no new values */
 #define SELF_NO_RESERVE 4u                    /* its disk takes no repairs either */
 #define SELF_LOST_ROWS 8u                     /* it may have lost rows that have no other replica */
+#define SELF_OVERTAKES 16u                    /* the record has the field `overtaken` */
 
 enum place_state {
     PLACE_JOINING = 1,

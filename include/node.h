@@ -21,6 +21,7 @@ struct node_config {
     uint16_t weight;    /* 1/256 */
     uint8_t address_count;
     struct address addresses[SELF_ADDRESSES_MAX]; /* advertised mesh addresses */
+    bool has_fixed_address; /* they are configured, so a copy of the machine would have them too */
     uint16_t http_port;
     enum profile profile;
     uint8_t replicas;               /* used when this peer founds the cluster */

@@ -22,6 +22,8 @@ enum swim_output_kind {
     SWIM_SELF,        /* fact: our incarnation may rise to `incarnation`: persist that number */
     SWIM_TABLE,    /* send `id8` over a stream a TABLE made with swim_table_write, with is_reply */
     SWIM_TWIN,     /* fact: two live processes use the identity `id8` */
+    SWIM_OVERTOOK, /* fact: another process of ours, with this `boot_counter`, had a newer record */
+    SWIM_YIELD,    /* fact: a twin at `address` has seen this process, which must stop */
     SWIM_STRANGER, /* fact: a genuine record of a peer outside our cell: `record`, `bytes` */
     SWIM_REFUTED,  /* fact: `from` accused us and we are now at `incarnation` */
     SWIM_DROPPED,  /* fact: `id8`, whose id is `bytes`, was gone and gave its place to another */
@@ -30,6 +32,7 @@ enum swim_output_kind {
 /* One output. Pointers live until the callback returns. */
 struct swim_output {
     enum swim_output_kind kind;
+    uint64_t boot_counter;
     uint64_t id8;                   /* receiver or subject */
     struct address address;         /* SEND */
     const struct message *messages; /* SEND, SEND_STREAM */
@@ -56,8 +59,9 @@ struct swim_config {
                             with self, at most CELL_DEPTH_MAX */
     /* Takes one output. It may call the views and swim_piggyback, nothing else: queue the rest. */
     void (*emit)(void *context, const struct swim_output *output);
-    /* Makes our signed self record: fills `record`, writes at most SELF_RECORD_SIZE_MAX bytes to
-     * `into`, returns how many. It may not call back. */
+    /* Makes our signed self record: fills `record` apart from `overtaken`, which is set already,
+     * writes at most SELF_RECORD_SIZE_MAX bytes to `into`, returns how many. It may not call back.
+     */
     size_t (*sign)(void *context, uint64_t incarnation, uint16_t flags, uint8_t *into,
                    struct self_record *record);
     /* Tells whether others count on a member that is away: it keeps its place in a full table.

@@ -110,15 +110,24 @@ static void host_effect_stop(struct host *host, const struct effect *effect)
 {
     enum status reason = effect->stop.reason;
     bool is_refused = reason == STATUS_INVITE_OLD || reason == STATUS_INVITE_SPENT ||
-                      reason == STATUS_INVITE_UNKNOWN || reason == STATUS_EXPELLED;
+                      reason == STATUS_INVITE_UNKNOWN || reason == STATUS_EXPELLED ||
+                      reason == STATUS_CONFLICT;
 
     host->is_ended = true;
     if (reason == STATUS_OK || reason == STATUS_EXPELLED) /* it is no longer a member */
         host_certs_leave(host);
     if (reason == STATUS_IO)
         host_log(&host->log, LEVEL_ERROR, "cannot read the store; check the disk");
-    host_log(&host->log, is_refused ? LEVEL_ERROR : LEVEL_INFO, "stopping the peer: %s",
-             status_text(reason));
+    if (reason == STATUS_CONFLICT)
+        host_log(&host->log, LEVEL_ERROR,
+                 "stopping the peer: another process is running with the same identity, because "
+                 "its machine or its data directory was copied. To make this a new peer, delete "
+                 "everything in %s and run `gossamer join` with an invite. To replace the other "
+                 "process, stop that one first",
+                 host->directory.path);
+    else
+        host_log(&host->log, is_refused ? LEVEL_ERROR : LEVEL_INFO, "stopping the peer: %s",
+                 status_text(reason));
     host_stop(host, is_refused            ? HOST_EXIT_CONFIG
                     : reason == STATUS_OK ? HOST_EXIT_OK
                                           : HOST_EXIT_FAILURE);

@@ -236,6 +236,7 @@ struct node_config host_setup_node(struct host *host, const struct host_sockets 
                          host_config_is_set(host->config, SETTING_SERVICES_SCALE_URL),
         .weight = (uint16_t)host_number(host, SETTING_NODE_WEIGHT),
         .address_count = (uint8_t)sockets->advertised_count,
+        .has_fixed_address = host_config_is_set(host->config, SETTING_MESH_ADVERTISE),
         .http_port = host_http_port(sockets),
         .profile = (enum profile)host_number(host, SETTING_MESH_PROFILE),
         .replicas = (uint8_t)host_number(host, SETTING_DEFAULTS_REPLICAS),

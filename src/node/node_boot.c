@@ -4,7 +4,7 @@
  *                  |                   ^
  *                  +---> SCANNING -----+   no founding: are there rows all the same?
  *
- * Rows of `sys` as they are read: clock, founding (twice), founding/parted (node_cell.c),
+ * Rows of `sys` as they are read: address, clock, founding (twice), founding/parted (node_cell.c),
  * gc/<partition>, history, history/<name>, hlc, incarnation, indexes, member/<id>, owed,
  * place/<id>, seeds, sequence, service/<home><id>, space/<name>, sums/all. After a checkpoint
  * follow its journal, and the rows that it names (node_sums.c). Datagrams are answered from READING
@@ -97,6 +97,11 @@ void node_opened(struct node *node, const struct event *event)
     boot_rows(node, false);
 }
 
+static void boot_read_sys(struct node *node)
+{
+    boot_read(node, BOOT_SYS);
+}
+
 /* A damaged row is skipped, because other peers will send its content again. */
 static bool boot_sys_row(struct node *node, const struct store_row *row)
 {
@@ -111,8 +116,11 @@ static bool boot_sys_row(struct node *node, const struct store_row *row)
             node_lack_all(node); /* nobody knows what we promised */
         return true;
     }
-    if (slice_equal(row->key, slice_text("founding")) ||
-        slice_equal(row->key, slice_text("founding/copy"))) {
+    if (slice_equal(row->key, slice_text(NODE_SYS_ADDRESS))) {
+        if (node_twin_check(node, body, boot_read_sys))
+            node_walk_stop(node, &node->state.boot->walk);
+    } else if (slice_equal(row->key, slice_text("founding")) ||
+               slice_equal(row->key, slice_text("founding/copy"))) {
         if (!node->is_founded && wire_founding_decode(body, &founding) == STATUS_OK)
             node_founding_adopt(node, &founding);
     } else if (slice_has_prefix(row->key, slice_text(NODE_SYS_MEMBER))) {

@@ -35,23 +35,25 @@ static size_t rooms_sign(void *context, uint64_t incarnation, uint16_t flags, ui
     struct node *node = context;
     struct writer out = writer_over(into, SELF_RECORD_SIZE_MAX);
 
-    *record = (struct self_record){
-        .incarnation = incarnation,
-        .boot_counter = node->boot_counter,
-        .actor = node->actor,
-        .epoch = node->epoch,
-        .flags = (uint16_t)(flags | (node->is_full ? SELF_FULL : 0) |
-                            (node->is_out_of_reserve ? SELF_NO_RESERVE : 0) |
-                            (node_has_lost_rows(node) ? SELF_LOST_ROWS : 0)),
-        .protocol_min = 1,
-        .protocol_max = 1,
-        .address_count = node->config.address_count,
-        .http_port = node->config.http_port,
-        .name = node->config.name,
-        .host = node->config.host,
-        .zone = node->config.zone,
-        .tags = node->config.tags,
-        .features = node->config.features};
+    *record =
+        (struct self_record){.incarnation = incarnation,
+                             .boot_counter = node->boot_counter,
+                             .actor = node->actor,
+                             .epoch = node->epoch,
+                             .overtaken = record->overtaken,
+                             .flags = (uint16_t)(flags | (record->overtaken ? SELF_OVERTAKES : 0) |
+                                                 (node->is_full ? SELF_FULL : 0) |
+                                                 (node->is_out_of_reserve ? SELF_NO_RESERVE : 0) |
+                                                 (node_has_lost_rows(node) ? SELF_LOST_ROWS : 0)),
+                             .protocol_min = 1,
+                             .protocol_max = 1,
+                             .address_count = node->config.address_count,
+                             .http_port = node->config.http_port,
+                             .name = node->config.name,
+                             .host = node->config.host,
+                             .zone = node->config.zone,
+                             .tags = node->config.tags,
+                             .features = node->config.features};
     memcpy(record->public_key, node->config.identity->public_key, PUBLIC_KEY_SIZE);
     memcpy(record->addresses, node->config.addresses, sizeof(record->addresses));
     ensure(wire_self_encode(record, node->keyring.cluster_id, &out) == STATUS_OK);

@@ -143,7 +143,9 @@ struct sim_disk {
 struct sim_node {
     struct sim *sim;
     uint32_t index, boot;
-    struct node *node; /* NULL while down */
+    uint32_t moved_by;  /* its address is that of index + moved_by, modulo 2^32 */
+    uint64_t datagrams; /* that it has sent */
+    struct node *node;  /* NULL while down */
     struct seal_identity identity;
     struct prng entropy;
     struct sim_disk disk;

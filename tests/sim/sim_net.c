@@ -47,7 +47,7 @@ static void net_send(struct sim *sim, struct sim_node *from, uint32_t to, struct
         sim_after(sim, net_path_delay(sim, from->index, to), SIM_DATAGRAM, bytes);
 
     event->node = to;
-    event->address = sim_address(from->index);
+    event->address = sim_address(from->index + from->moved_by);
     if (bytes.size && net_strikes(sim, sim->plan.corrupt)) {
         uint8_t *byte = &event->data[prng_below(&sim->rng, bytes.size)];
 
@@ -240,13 +240,13 @@ void sim_net_up(struct sim *sim, struct sim_event *event)
     }
     conn->is_up = true;
     up.link.link = conn->link[0];
-    up.link.address = sim_address(listener->index);
+    up.link.address = sim_address(listener->index + listener->moved_by);
     sim_step(sim, dialler, &up);
     if (!listener->node || listener->boot != listener_boot)
         return;
     up = (struct event){.kind = EVENT_LINK_UP};
     up.link.link = inbound;
-    up.link.address = sim_address(dialler->index);
+    up.link.address = sim_address(dialler->index + dialler->moved_by);
     up.link.address.port = 1;
     sim_step(sim, listener, &up);
 }

@@ -88,7 +88,7 @@ static void peer_config(struct sim *sim, struct sim_node *peer, struct node_conf
                                    .forget_every_ms = 1000ull * sim->plan.forget_s,
                                    .scrub_period_s = sim->plan.has_rot ? 5 : 0,
                                    .tables = sim->tables};
-    config->addresses[0] = sim_address(peer->index);
+    config->addresses[0] = sim_address(peer->index + peer->moved_by);
 }
 
 void sim_boot(struct sim *sim, struct sim_node *peer)
@@ -208,6 +208,7 @@ static void peer_effect(struct sim *sim, struct sim_node *peer, const struct eff
 {
     switch (effect->kind) {
     case EFFECT_DATAGRAM:
+        peer->datagrams++;
         sim_net_datagram(sim, peer, effect);
         break;
     case EFFECT_CONNECT:

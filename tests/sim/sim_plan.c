@@ -20,6 +20,7 @@ extern const struct sim_profile SIM_RESIZE, SIM_REGAIN, SIM_LOCKS, SIM_EVICT, SI
 extern const struct sim_profile SIM_TRIPS, SIM_QUERY, SIM_FILES, SIM_SITES, SIM_AUDIT, SIM_HISTORY,
     SIM_VERSIONS, SIM_CERTS, SIM_TRACKING, SIM_DISCOVERY, SIM_APPS, SIM_RETENTION, SIM_FUNCTIONS,
     SIM_FIELDS;
+extern const struct sim_profile SIM_ADDRESSES, SIM_CLONES;
 
 /* The profiles that have hooks. */
 static const struct sim_profile *const plan_hooks[] = {
@@ -28,7 +29,7 @@ static const struct sim_profile *const plan_hooks[] = {
     &SIM_HISTORY,    &SIM_ROLLBACK,  &SIM_VERSIONS, &SIM_CERTS,     &SIM_LOCKS,     &SIM_EVICT,
     &SIM_SCRIPTS,    &SIM_TRACKING,  &SIM_ALL,      &SIM_DIALOGS,   &SIM_CLOCKS,    &SIM_TORN,
     &SIM_DISCOVERY,  &SIM_SEQUENCER, &SIM_APPS,     &SIM_RETENTION, &SIM_FUNCTIONS, &SIM_FIELDS,
-    &SIM_CONDITIONS, NULL,
+    &SIM_CONDITIONS, &SIM_ADDRESSES, &SIM_CLONES,   NULL,
 };
 
 /* Half of the seeds have a fault, each with an intensity of its own. */

@@ -32,7 +32,12 @@ int sim_node_at(const struct sim *sim, const struct address *address)
 {
     uint32_t node = (uint32_t)address->port - 20000u;
 
-    return address->port >= 20000 && node < sim->node_count ? (int)node : -1;
+    if (node < sim->node_count && sim->nodes[node].moved_by == 0)
+        return (int)node;
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (i + sim->nodes[i].moved_by == node)
+            return (int)i;
+    return -1;
 }
 
 /* --- time: each peer has a clock of its own */

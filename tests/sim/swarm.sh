@@ -19,7 +19,7 @@ log=$build/log/sim
 export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_leaks=1} UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
 mkdir -p "$log"
 passed=0 failed=0
-profiles="cells watch ttl spaces session move rows retry types gc churn forget rot mix hints replicas stop replay late keys sick slow relay hot sloppy quota evict day replace guests services strong early born upkeep full resize regain torn regions bulk clocks" # that seeds do not draw by themselves
+profiles="cells watch ttl spaces session move rows retry types gc churn forget rot mix hints replicas stop replay late keys sick slow relay hot sloppy quota evict day replace guests services strong early born upkeep full resize regain torn regions bulk clocks addresses clones" # that seeds do not draw by themselves
 profiles+=" frontend tracking scripts locks query files sites rollback audit history versions certs dialogs discovery together apps retention functions fields conditions"
 sanitized=$([ -n "${BRIEF:-}" ] || echo "$profiles")
 

@@ -119,6 +119,7 @@ struct swim {
     uint32_t asked_at;
     uint32_t seq;
     unsigned health;
+    uint64_t overtaken; /* for our records: see struct self_record */
     uint64_t persisted; /* our incarnation may rise so far */
     uint8_t seed[HASH_SEED_SIZE];
     bool is_seeded, is_started, is_left;

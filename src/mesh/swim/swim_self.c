@@ -19,7 +19,7 @@ static void self_persist(struct swim *swim, uint64_t incarnation)
 
 static void swim_self_sign(struct swim *swim, instant now, uint64_t incarnation, uint16_t flags)
 {
-    struct self_record record = {0};
+    struct self_record record = {.overtaken = swim->overtaken};
     uint8_t bytes[SELF_RECORD_SIZE_MAX];
     size_t size = swim->config.sign(swim->config.context, incarnation, flags, bytes, &record);
     struct swim_state state = {.incarnation = incarnation,
@@ -103,22 +103,29 @@ void swim_self_accused(struct swim *swim, instant now, const struct swim_from *f
     swim_answer(swim, from, &record, 1);
 }
 
-/* A record signed with our own key came back. An older one is our past. A newer one is a life we
- * forgot (lost state, clock set back), and we pass it; when that goes on, a twin is alive. */
+/* Handles a record with our own key. If another process signed it and it is newer than ours, that
+ * process may be a forgotten predecessor or a running twin. We overtake it with a record that names
+ * its epoch. A process that finds its own epoch there has proof of a twin, and stops. Of two twins
+ * with the same incarnation, only one names the other. */
 void swim_self_record(struct swim *swim, instant now, const struct self_record *record)
 {
-    struct swim_member *self = &swim->members[SWIM_SELF_SLOT];
-    struct swim_cold *cold = &swim->colds[SWIM_SELF_SLOT];
-    bool is_foreign = record->epoch != cold->record.epoch;
+    const struct self_record *own = &swim->colds[SWIM_SELF_SLOT].record;
+    bool is_foreign = record->epoch != own->epoch;
 
-    if (record->incarnation < self->incarnation ||
-        (record->incarnation == self->incarnation && !is_foreign))
+    if (record->overtaken != 0 && record->overtaken == own->epoch) {
+        swim_emit(swim, &(struct swim_output){.kind = SWIM_YIELD, .address = record->addresses[0]});
+        return;
+    }
+    if (record->incarnation < own->incarnation ||
+        (record->incarnation == own->incarnation && !is_foreign))
         return;
     if (swim->raised_at != 0 && now < swim->raised_at + SWIM_RAISE_AGAIN_US)
         return;
-    if (is_foreign && cold->epoch_before == record->epoch)
-        swim_twin(swim, now, SWIM_SELF_SLOT);
-    cold->epoch_before = record->epoch;
+    if (is_foreign && (record->incarnation > own->incarnation || record->epoch < own->epoch)) {
+        swim->overtaken = record->epoch;
+        swim_emit(swim, &(struct swim_output){.kind = SWIM_OVERTOOK,
+                                              .boot_counter = record->boot_counter});
+    }
     swim->raised_at = now > 0 ? now : 1;
     swim_raise(swim, now, record->incarnation);
 }

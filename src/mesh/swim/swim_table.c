@@ -197,6 +197,17 @@ static bool table_is_twin(const struct swim *swim, uint32_t slot, const struct s
             record->incarnation > cold->record.incarnation);
 }
 
+/* Sends the record of a member's new process to the former address, where a twin may be running. */
+static void table_warn_former(struct swim *swim, uint32_t slot, const struct self_record *record,
+                              struct slice bytes)
+{
+    const struct self_record *former = &swim->colds[slot].record;
+
+    if (record->epoch != former->epoch && !address_equal(record->addresses, former->addresses))
+        swim_send_member(swim, slot, &(struct message){.kind = MESSAGE_SELF, .self.record = bytes},
+                         1);
+}
+
 /* Tells whether the record changed what we believe. */
 static bool table_take(struct swim *swim, instant now, uint32_t slot,
                        const struct self_record *record, struct slice bytes)
@@ -212,6 +223,8 @@ static bool table_take(struct swim *swim, instant now, uint32_t slot,
         swim_twin(swim, now, slot);
     if (!is_new && merged.incarnation == ours.incarnation && merged.rank == ours.rank)
         return false;
+    if (!is_new)
+        table_warn_former(swim, slot, record, bytes);
     swim_suspect_end(swim, slot);
     swim_keep_record(swim, slot, record, bytes);
     swim_set_state(swim, now, slot, merged);

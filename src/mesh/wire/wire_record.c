@@ -23,7 +23,7 @@
 
 /* Greatest records: what a limit in the table must leave room for. */
 #define WIRE_SELF_SIZE_MAX                                                                         \
-    (WIRE_TEXT_SIZE(WIRE_SELF_MAGIC) + CLUSTER_ID_SIZE + PUBLIC_KEY_SIZE + 4 * 8 + 2 + 2 + 1 +     \
+    (WIRE_TEXT_SIZE(WIRE_SELF_MAGIC) + CLUSTER_ID_SIZE + PUBLIC_KEY_SIZE + 5 * 8 + 2 + 2 + 1 +     \
      SELF_ADDRESSES_MAX * WIRE_ADDRESS_SIZE_MAX + 2 + 3 * WIRE_LABEL_SIZE_MAX + 2 +                \
      TAGS_SIZE_MAX + 4 + SIGNATURE_SIZE)
 #define WIRE_PLACE_SIZE_MAX                                                                        \
@@ -123,6 +123,8 @@ enum status wire_self_encode(const struct self_record *self,
     write_u64(out, self->actor);
     write_u64(out, self->epoch);
     write_u16(out, self->flags);
+    if (self->flags & SELF_OVERTAKES)
+        write_u64(out, self->overtaken);
     write_u8(out, self->protocol_min);
     write_u8(out, self->protocol_max);
     write_u8(out, self->address_count);
@@ -147,6 +149,7 @@ static void wire_self_read(struct reader *in, struct self_record *self)
     self->actor = read_u64(in);
     self->epoch = read_u64(in);
     self->flags = read_u16(in);
+    self->overtaken = self->flags & SELF_OVERTAKES ? read_u64(in) : 0;
     self->protocol_min = read_u8(in);
     self->protocol_max = read_u8(in);
     self->address_count = read_u8(in);

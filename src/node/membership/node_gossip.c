@@ -96,6 +96,7 @@ static void member_changed(struct node *node, const struct swim_output *fact)
                                              [RANK_SUSPECT] = TRACE_MEMBER_SUSPECT,
                                              [RANK_DEAD] = TRACE_MEMBER_DEAD,
                                              [RANK_LEFT] = TRACE_MEMBER_LEFT};
+    const struct swim_view *view = swim_find(node->swim, fact->id8);
 
     node_trace(node, traces[fact->rank], fact->id8, fact->incarnation, fact->from);
     node_persist_soon(node);
@@ -105,9 +106,12 @@ static void member_changed(struct node *node, const struct swim_output *fact)
         metric_add(&node->metrics, METRIC_SUSPICIONS, fact->from == node->self);
     if (fact->rank >= RANK_DEAD) {
         member_gone(node, fact->id8);
-        /* They may come back and take us for gone: to them our datagrams are older than their life,
-         * a connection is not. */
-        if (swim_alive_count(node->swim) <= 1)
+        /* A restarted peer rejects our datagrams as too old, and another peer may have taken over
+         * the address. A connection works in both cases. */
+        if (view && fact->rank == RANK_DEAD)
+            node_join_remember(node, &view->address);
+        if (swim_alive_count(node->swim) <= 1 || node->is_cut ||
+            !node_is_waking(node, SUBSYSTEM_JOIN))
             node_join_later(node);
     }
     node_call_hooks(rank_changed, node, fact);
@@ -134,6 +138,12 @@ static void swim_output(struct node *node, const void *deferred)
     case SWIM_TWIN:
         metric_add(&node->metrics, METRIC_INCIDENTS, 1);
         node_trace(node, TRACE_MEMBER_TWIN, fact->id8, 0, 0);
+        break;
+    case SWIM_OVERTOOK:
+        node_twin_overtaken(node, fact->boot_counter);
+        break;
+    case SWIM_YIELD:
+        node_twin_lost(node, &fact->address);
         break;
     case SWIM_REFUTED:
         metric_add(&node->metrics, METRIC_REFUTATIONS, 1);

@@ -19,7 +19,7 @@
 
 #define JOIN_FIRST_US INSTANT_MS(250) /* first retry: a local cluster starts at once */
 #define JOIN_RETRY_MAX_US INSTANT_S(30)
-#define JOIN_ALONE_US INSTANT_S(5)   /* while nobody else is alive, or nobody has answered yet */
+#define JOIN_ALONE_US INSTANT_S(5)   /* without a majority, or until a peer has answered */
 #define JOIN_AGAIN_US INSTANT_S(1)   /* between two questions about foundings to one peer */
 #define JOIN_SPLIT_US INSTANT_S(300) /* longer than the time between two attempts at a seed */
 
@@ -41,8 +41,9 @@ static bool founding_precedes(const struct founding_record *a, const struct foun
 void node_join_later(struct node *node)
 {
     bool is_alone = !node->is_joined || swim_alive_count(node->swim) <= 1;
-    uint64_t wait =
-        is_alone ? JOIN_ALONE_US : profile_numbers(node->config.profile)->absent_seed_us;
+    uint64_t wait = is_alone || node->is_cut
+                        ? JOIN_ALONE_US
+                        : profile_numbers(node->config.profile)->absent_seed_us;
 
     if (!node->is_founded) {
         wait = instant_min(JOIN_FIRST_US << instant_min(node->state.join->round, 8),
@@ -96,17 +97,17 @@ static void join_settle(struct node *node)
     node_join_later(node);
 }
 
-void node_join_start(struct node *node)
+static void join_start(struct node *node, bool dials_remembered)
 {
     bool is_alone = !node->is_joined || swim_alive_count(node->swim) <= 1;
 
+    if (dials_remembered && (is_alone || (node->place && node_any_down(node))))
+        node_join_remembered(node);
     if (node->state.join->seeds_text[0] == 0 || node->state.join->are_seeds_kept) {
         /* Rows of a cluster nobody remembers: never founded over. Seeds must be given. */
         if (!node->is_founded && !node->state.join->is_uncounted &&
             !node->state.join->are_seeds_kept)
             join_found(node);
-        else if (is_alone)
-            node_join_remembered(node);
         if (node->state.join->seeds_text[0] == 0 || !is_alone)
             return;
     }
@@ -115,6 +116,11 @@ void node_join_start(struct node *node)
     node->state.join->is_resolving = true;
     effects_push(node->fx, EFFECT_RESOLVE)->resolve.names =
         slice_text(node->state.join->seeds_text);
+}
+
+void node_join_start(struct node *node)
+{
+    join_start(node, true);
 }
 
 void node_join_seeds(struct node *node, const struct event *event)
@@ -146,6 +152,8 @@ void node_join_seeds(struct node *node, const struct event *event)
 
 static void node_join_failed(struct node *node, enum status reason)
 {
+    if (!node->is_booted)
+        return; /* the link is that of node_twin.c */
     if (reason == STATUS_OURSELVES)
         node->state.join->seeds_self++;
     else if (reason == STATUS_REFUSED && node->config.are_seeds_volatile)
@@ -168,7 +176,8 @@ static void node_join_linked(struct node *node, struct node_link *link)
 {
     struct message join = join_message(node);
 
-    (void)node_send_link(node, link, &(struct frame){.priority = 0}, &join);
+    if (node->is_booted)
+        (void)node_send_link(node, link, &(struct frame){.priority = 0}, &join);
 }
 
 /* The answer to a JOIN shows a restarted peer whether its disk was rolled back. Its seeds may be
@@ -177,8 +186,8 @@ static void node_join_check(struct node *node, struct node_link *link)
 {
     struct node_peer *peer = node_peer(node, link->peer);
 
-    if (!peer || node->is_joined || !node->is_booted || !node->is_founded ||
-        node->boot_counter == 1 || link->is_join || link->is_bulk)
+    if (!peer || !node->is_booted || !node->is_founded || link->is_join || link->is_bulk ||
+        (!link->is_remembered && (node->is_joined || node->boot_counter == 1)))
         return;
     peer->join_at = node->now + JOIN_AGAIN_US;
     node_join_linked(node, link);
@@ -192,7 +201,11 @@ void node_join_booted(struct node *node)
         if (link && link->state == LINK_READY)
             node_join_check(node, link);
     }
-    node_join_start(node);
+    swim_each (view, node->swim)
+        if (view->rank != RANK_LEFT && id_prefix(&view->id) != node->self)
+            node_join_remember(node, &view->address);
+    /* Seeds that were given have the first attempt to themselves. */
+    join_start(node, node->state.join->seeds_text[0] == 0 || node->state.join->are_seeds_kept);
 }
 
 /* Asks a peer that believes in another founding which of the two stays. */
@@ -269,6 +282,10 @@ static void join_asked(struct node *node, struct node_link *link, const struct m
              join_reconcile(node, join->founding, link->peer);
     if (view)
         join_remember(node, view, join->record, &joined.joined);
+    if (joined.joined.incarnation_seen != 0) /* that other process may be a twin */
+        (void)node_send_link(
+            node, link, &(struct frame){.priority = 0},
+            &(struct message){.kind = MESSAGE_SELF, .self.record = view->record_bytes});
     joined.joined.record = swim_own_record(node->swim);
     joined.joined.founding = founding_bytes(node);
     joined.joined.contacts = node_overlay_nearest(node, link->peer);
@@ -295,8 +312,10 @@ static void join_answered(struct node *node, struct node_link *link,
     }
     if (join_reconcile(node, joined->founding, link->peer) &&
         node_record_received(node, &from, joined->record, &id8) && node->is_founded) {
-        if (!node->is_joined)
+        if (!node->is_joined) {
             node_trace(node, TRACE_JOINED, link->peer, 0, 0);
+            node_persist_soon(node);
+        }
         node->is_joined = true;
         /* Each of them says so for as long as this life lasts: one comparison mends it. */
         if (joined->boot_seen > node->boot_counter && !node->is_outdated)

@@ -7,6 +7,7 @@
 #include "node_keys.h"
 
 #define NODE_SEED_ADDRESSES_MAX 64 /* resolved seeds */
+#define NODE_SYS_ADDRESS "address" /* node_twin.c; the first row of `sys` */
 
 struct node_join {
     char *seeds_text;    /* owned: comma separated */
@@ -14,6 +15,8 @@ struct node_join {
     struct address seeds[NODE_SEED_ADDRESSES_MAX];
     uint32_t seed_count, seeds_open;              /* addresses; those yet to answer this attempt */
     uint32_t seeds_silent, seeds_new, seeds_self; /* how the others have answered */
+    struct address remembered[NODE_SEED_ADDRESSES_MAX]; /* a ring of addresses that members had */
+    uint32_t remembered_count, remembered_at; /* addresses ever added; the next one to dial */
     bool is_resolving, is_new_smallest;
     unsigned round;      /* attempts without success */
     bool is_uncounted;   /* rows were found while no founding was known */
@@ -78,6 +81,12 @@ bool node_keys_saved(struct node *node, const struct event *event);
 
 enum status node_rejoin(struct node *node);
 enum status node_join_through(struct node *node, struct slice seeds);
+
+/* --- node_twin.c */
+
+/* Takes the row NODE_SYS_ADDRESS at a start. If it returns true, the start must wait for a call of
+ * `resume`, which does not come if the peer has a twin. */
+bool node_twin_check(struct node *node, struct slice row, void (*resume)(struct node *node));
 
 /* --- node_compare.c */
 

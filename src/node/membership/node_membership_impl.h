@@ -28,8 +28,13 @@ void node_join_ask(struct node *node, uint64_t id8);
 uint32_t node_silent_seeds(const struct node *node);
 
 /* node_rejoin.c */
+void node_join_remember(struct node *node, const struct address *address);
 void node_join_remembered(struct node *node);
 void node_join_keep(struct node *node, struct slice key, struct slice seeds);
+
+/* node_twin.c: handle SWIM_OVERTOOK and SWIM_YIELD. */
+void node_twin_overtaken(struct node *node, uint64_t boot_counter);
+void node_twin_lost(struct node *node, const struct address *address);
 
 /* node_census.c */
 const struct result_cell *node_census_cells(struct node *node, const struct node_task *task,

@@ -6,7 +6,7 @@
 
 #include "node_membership_impl.h"
 
-#define JOIN_REMEMBERED_MAX 8 /* members asked by a peer that has no seeds */
+#define JOIN_REMEMBERED_MAX 8 /* remembered addresses that are dialled at once */
 
 enum status node_rejoin(struct node *node)
 {
@@ -47,14 +47,41 @@ static enum status join_invited(const struct node *node, struct slice token, cha
     return status;
 }
 
-/* Without seeds: asks some of those we remember, each time others: one right address is enough. */
+static uint32_t join_remembered_count(const struct node_join *join)
+{
+    return (uint32_t)instant_min(join->remembered_count, NODE_SEED_ADDRESSES_MAX);
+}
+
+void node_join_remember(struct node *node, const struct address *address)
+{
+    struct node_join *join = node->state.join;
+
+    for (uint32_t i = 0; i < join_remembered_count(join); i++)
+        if (address_equal(&join->remembered[i], address))
+            return;
+    join->remembered[join->remembered_count++ % NODE_SEED_ADDRESSES_MAX] = *address;
+}
+
+/* Dials some of the addresses that members had at the start or when they died, and sends a JOIN to
+ * whichever peer answers: machines may have come back with each other's addresses. */
 void node_join_remembered(struct node *node)
 {
-    uint32_t count = swim_count(node->swim), at = (uint32_t)prng_below(&node->prng, count);
+    struct node_join *join = node->state.join;
+    uint32_t count = join_remembered_count(join), dialled = 0;
 
-    for (uint32_t i = 0; i < count && i < JOIN_REMEMBERED_MAX; i++, at++)
-        if (id_prefix(&swim_at(node->swim, at % count)->id) != node->self)
-            node_join_ask(node, id_prefix(&swim_at(node->swim, at % count)->id));
+    for (uint32_t i = 0; i < count && dialled < JOIN_REMEMBERED_MAX; i++) {
+        const struct address *address = &join->remembered[join->remembered_at++ % count];
+        struct node_link *link;
+
+        if (address_equal(address, &node->config.addresses[0]) ||
+            (node->is_joined && node_is_alive_at(node, address)) ||
+            !(link = node_link_dial(node, address)))
+            continue;
+        link->is_remembered = true;
+        dialled++;
+    }
+    if (dialled > 0)
+        node_join_later(node);
 }
 
 /* The seeds of an earlier start stand in for those that nobody gave us: whoever came with an invite

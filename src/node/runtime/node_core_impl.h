@@ -50,6 +50,7 @@ struct node_net {
     struct list packed;  /* links with frames that wait for node_flush */
     struct list relayed; /* links that other peers relay */
     bool is_trailing;    /* some peer has a `trail_at`: node_trail.c */
+    bool has_met_self;   /* an inbound link has shown this peer's own identity */
     uint64_t blocked[NODE_BLOCKED_MAX];
     uint32_t blocked_count;
     struct node_release release;

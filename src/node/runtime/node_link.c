@@ -213,6 +213,16 @@ static enum status link_heard(struct node *node, struct node_link *link)
     return STATUS_OK;
 }
 
+/* The other side has our own identity. The listening end of a handshake finishes first, so a
+ * process that dials itself has seen that end already. The dialling end closes the link. */
+static enum status link_to_self(struct node *node, const struct node_link *link)
+{
+    if (!(link->id & LINK_INBOUND))
+        return node->state.net->has_met_self ? STATUS_OURSELVES : STATUS_CONFLICT;
+    node->state.net->has_met_self = true;
+    return STATUS_OK;
+}
+
 /* The other side has proved its identity: bind the link to the peer. */
 static enum status link_ready(struct node *node, struct node_link *link)
 {
@@ -223,7 +233,7 @@ static enum status link_ready(struct node *node, struct node_link *link)
 
     ensure(link->state == LINK_SHAKING);
     if (id8 == node->self)
-        return STATUS_OURSELVES;
+        return link_to_self(node, link);
     if (node_is_blocked(node, id8))
         return STATUS_PERMISSION;
     if (seal_stream_ticket(link->stream))
@@ -300,7 +310,8 @@ static enum status link_record(struct node *node, struct node_link *link, struct
         struct slice rest = slice_of(in.data + in.at, reader_left(&in)), body;
         struct frame frame;
 
-        if (seal_stream_ticket(link->stream) || wire_frame_read(rest, &frame) != STATUS_OK)
+        if (link->state != LINK_READY || seal_stream_ticket(link->stream) ||
+            wire_frame_read(rest, &frame) != STATUS_OK)
             return STATUS_BAD; /* a guest has nothing to say */
         (void)read_slice(&in, wire_frame_size(&frame));
         body = read_slice(&in, frame.length);

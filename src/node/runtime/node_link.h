@@ -26,6 +26,7 @@ struct node_link {
     enum node_link_state state;
     link_id id;
     bool is_join, is_retired; /* dialled to a seed: JOIN goes first; it ends with its timer */
+    bool is_remembered;       /* dialled to an address that a member had: node_rejoin.c */
     bool is_bulk;             /* carries large messages, in one direction: node_bulk_link.c */
     struct address address;
     uint64_t peer; /* id8; 0: not known yet */

@@ -36,7 +36,8 @@ struct peer {
     uint8_t side; /* peers of different sides do not hear each other */
     bool is_deaf; /* what it sends seems refused to it, and it hears nothing */
     uint64_t persisted;
-    unsigned deaths_seen, suspects_seen, refutations, twins, strangers, dropped, tables, sent;
+    unsigned deaths_seen, suspects_seen, refutations, twins, yields, strangers, dropped, tables,
+        sent;
     unsigned max_messages;
 };
 
@@ -123,7 +124,10 @@ static inline struct self_record record_make(const struct peer *peer, uint64_t i
 static inline size_t peer_sign(void *context, uint64_t incarnation, uint16_t flags, uint8_t *into,
                                struct self_record *record)
 {
+    uint64_t overtaken = record->overtaken;
+
     *record = record_make(context, incarnation, flags);
+    record->overtaken = overtaken;
     memcpy(into, record, sizeof(*record));
     return sizeof(*record);
 }
@@ -201,6 +205,11 @@ static inline void peer_emit(void *context, const struct swim_output *output)
         break;
     case SWIM_TWIN:
         peer->twins++;
+        break;
+    case SWIM_YIELD:
+        peer->yields++;
+        break;
+    case SWIM_OVERTOOK:
         break;
     case SWIM_STRANGER:
         peer->strangers++;

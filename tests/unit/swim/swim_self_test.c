@@ -70,7 +70,7 @@ TEST(test_nobody_else_can_raise_our_incarnation)
     network_delete(network);
 }
 
-TEST(test_a_record_of_an_earlier_life_is_passed_and_a_twin_told)
+TEST(test_a_record_of_an_earlier_life_is_overtaken)
 {
     struct network *network = network_new(1, 1);
     struct peer *peer = &network->peers[0];
@@ -84,7 +84,7 @@ TEST(test_a_record_of_an_earlier_life_is_passed_and_a_twin_told)
         swim_receive_record(peer->swim, network->now, NULL, &other,
                             slice_of(&other, sizeof(other)));
         assert_int_equal(own(network), 9001 + 10 * i);
-        assert_int_equal(peer->twins, i);
+        assert_int_equal(peer->yields, 0);
         network->now += SWIM_RAISE_AGAIN_US;
     }
     swim_raise(peer->swim, network->now, 100);
@@ -92,6 +92,31 @@ TEST(test_a_record_of_an_earlier_life_is_passed_and_a_twin_told)
     swim_raise(peer->swim, network->now, 20000);
     assert_int_equal(own(network), 20001);
     network_delete(network);
+}
+
+/* The twins are two networks of one peer with the same key. Whichever record arrives first, and
+ * whatever their incarnations are, exactly one of them must stop. */
+TEST(test_M17_exactly_one_of_two_twins_yields)
+{
+    for (unsigned run = 0; run < 6; run++) {
+        struct network *twins[2] = {network_new(1, 1), network_new(1, 1)};
+        struct self_record records[2];
+
+        twins[1]->peers[0].epoch += run % 2 ? 1 : (uint64_t)-1;
+        swim_raise(twins[0]->peers[0].swim, twins[0]->now, 5001);
+        swim_raise(twins[1]->peers[0].swim, twins[1]->now, 5000 + run / 2);
+        for (unsigned round = 0; round < 3; round++) {
+            for (unsigned i = 0; i < 2; i++)
+                memcpy(&records[i], swim_own_record(twins[i]->peers[0].swim).data,
+                       sizeof(records[i]));
+            for (unsigned i = 0; i < 2; i++)
+                swim_receive_record(twins[i]->peers[0].swim, twins[i]->now += SWIM_RAISE_AGAIN_US,
+                                    NULL, &records[!i], slice_of(&records[!i], sizeof(records[i])));
+        }
+        assert_true(!twins[0]->peers[0].yields != !twins[1]->peers[0].yields);
+        network_delete(twins[0]);
+        network_delete(twins[1]);
+    }
 }
 
 TEST(test_a_leaver_says_so_and_does_not_come_back)

@@ -93,14 +93,22 @@ static void edge_warn(json_t *warnings, bool is_true, const char *code, const ch
 
 static void edge_warn_parted(json_t *warnings, const struct result_cluster *c)
 {
-    char text[80];
+    char text[ADDRESS_TEXT_MAX + 96], former[ADDRESS_TEXT_MAX];
 
     (void)snprintf(text, sizeof text, "this peer reaches %u of the %u peers of its cluster",
                    c->alive, edge_summary_placed(c));
-    edge_warn(
-        warnings, true, "network-partition", text,
-        "check whether the other peers are running, and start them if not. If they are running, "
-        "repair the network and do not remove any peer: the cluster recovers automatically");
+    edge_warn(warnings, true, "network-partition", text,
+              "check whether the other peers are running, and start them if not. If they are "
+              "running, do not remove any peer: repair the network, or, if their addresses have "
+              "changed, run `gossamer join ADDRESS` here with the new address of one of them");
+    if (c->former_address.family == 0)
+        return;
+    (void)snprintf(text, sizeof text,
+                   "the other peers cannot find this one, because it no longer answers at %s",
+                   address_format(&c->former_address, former));
+    edge_warn(warnings, true, "address-changed", text,
+              "correct mesh.advertise if it has that address. If the other peers have new "
+              "addresses too, the cluster cannot recover until you run `gossamer join ADDRESS`");
 }
 
 /* Names the peer whose wall clock is wrong, and how far. */
