@@ -24,7 +24,8 @@ HTTP = {
         GET /problems/{slug}; GET /openapi.json""",
     "metrics": "GET /metrics",
     "read keys": """
-        GET /v1/kv/{ns}/{key...}; GET /v1/crdt/{ns}/{key...}; GET /v1/kv/{ns}?prefix=<key>&values=true
+        GET /v1/kv/{ns}/{key...}; GET /v1/crdt/{ns}/{key...}
+        GET /v1/kv/{ns}?prefix=<key>&values=true
         GET /v1/redis/{ns}/{key...}?do=[["GET"]]; GET /v1/history/{ns}/{key...}
         GET /v1/files/{bucket}/{path...}; GET /v1/files/{bucket}?prefix=<key>
         GET /v1/watch/{ns}?prefix=<key>; GET /v1/watch/{ns}/{table...}; GET /v1/txn/{ns}/{table...}
@@ -38,7 +39,8 @@ HTTP = {
         DELETE /v1/kv/{ns}?prefix=<key>&confirm=<ns>; PUT,DELETE /v1/files/{bucket}/{path...}
         POST /v1/locks/{ns}/{name...}; PUT,DELETE /v1/locks/{ns}/{name...}?token=1
         POST /v1/txn/{ns}/{table...} {"then":[{"delete":"a"}]}""",
-    "read write keys": 'POST /v1/rollback/{ns} {"prefix":"<key>","to":"2020-01-01T00:00:00Z","dry_run":true}',
+    "read write keys": """
+        POST /v1/rollback/{ns} {"prefix":"<key>","to":"2020-01-01T00:00:00Z","dry_run":true}""",
     "write namespace": 'POST /v1/kv/{ns}; POST /v1/txn/{ns} {"then":[{"delete":"<key>"}]}',
     "read namespace": "GET /v1/namespaces/{ns}",
     "read": """
@@ -151,14 +153,14 @@ REDIS = {
         zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion""",
     "write": """append bitfield bitop blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin
         copy decr decrby del delifeq eval evalsha expire expireat fcall flushall flushdb geoadd
-        georadius georadiusbymember geosearchstore getdel getex getset hdel hexpire hexpireat hgetdel
-        hgetex hincrby hincrbyfloat hmset hpersist hpexpire hpexpireat hset hsetex hsetnx incr incrby
-        incrbyfloat linsert lmove lmpop lpop lpush lpushx lrem lset ltrim move mset msetex msetnx
-        persist pexpire pexpireat pfadd pfmerge psetex publish rename renamenx restore rpop rpoplpush
-        rpush rpushx sadd sdiffstore set setbit setex setnx setrange sinterstore smove sort spop
-        spublish srem sunionstore swapdb unlink wait waitaof xack xadd xautoclaim xclaim xdel xgroup
-        xreadgroup xsetid xtrim zadd zdiffstore zincrby zinterstore zmpop zpopmax zpopmin zrangestore
-        zrem zremrangebylex zremrangebyrank zremrangebyscore zunionstore""",
+        georadius georadiusbymember geosearchstore getdel getex getset hdel hexpire hexpireat
+        hgetdel hgetex hincrby hincrbyfloat hmset hpersist hpexpire hpexpireat hset hsetex hsetnx
+        incr incrby incrbyfloat linsert lmove lmpop lpop lpush lpushx lrem lset ltrim move mset
+        msetex msetnx persist pexpire pexpireat pfadd pfmerge psetex publish rename renamenx restore
+        rpop rpoplpush rpush rpushx sadd sdiffstore set setbit setex setnx setrange sinterstore
+        smove sort spop spublish srem sunionstore swapdb unlink wait waitaof xack xadd xautoclaim
+        xclaim xdel xgroup xreadgroup xsetid xtrim zadd zdiffstore zincrby zinterstore zmpop zpopmax
+        zpopmin zrangestore zrem zremrangebylex zremrangebyrank zremrangebyscore zunionstore""",
 }
 
 
@@ -190,7 +192,8 @@ def row_methods(text):
 def product_routes():
     """Returns the names of all routes that the product has, by listener."""
     routes = {"redis": set(re.findall(r'(?m)^(?!INTERNAL)[A-Z]+\("?([\w-]+)',
-                                      (ROOT / "proto/redis_commands.def").read_text())), "s3": set()}
+                                      (ROOT / "proto/redis_commands.def").read_text())),
+              "s3": set()}
     for listener, path, name in (("http", "api/edge_route.c", "EDGE_ROUTES"),
                                  ("consul", "consul/consul_route.c", "routes"),
                                  ("etcd", "etcd/etcd_route.c", "routes")):
@@ -215,5 +218,6 @@ def listed_routes():
 
 
 def product_listeners():
-    rows = re.findall(r'(?m)^\w*LISTENER\(\w+, "(\w+)"(.*)', (ROOT / "proto/listeners.def").read_text())
+    table = (ROOT / "proto/listeners.def").read_text()
+    rows = re.findall(r'(?m)^\w*LISTENER\(\w+, "(\w+)"(.*)', table)
     return {name.replace("resp", "redis") for name, rest in rows if "is_internal" not in rest}

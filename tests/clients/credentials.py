@@ -54,7 +54,7 @@ class Credential:
             return bool(scopes & READ_WRITE)
         if right == "open" or not scopes or not words & ALL <= scopes:
             return right == "open"
-        if not self.limit or words & {"any", "list"} or "keys" in words and is_own:
+        if not self.limit or words & {"any", "list"} or ("keys" in words and is_own):
             return True
         return (self.limit == "application" and is_own and
                 bool(words & {"namespace", "service", "application"}))
@@ -82,8 +82,10 @@ class Peer:
         """Returns the path and the headers with which a credential is sent."""
         host = f"127.0.0.1:{self.ports[listener]}"
         if listener != "s3" or not who.key:
-            return path, {"Host": host} | ({"Authorization": f"Bearer {who.token}"} if who.token else {})
-        request = AWSRequest(method, f"http://{host}{path}", data=body if who.presigns_s is None else None)
+            bearer = {"Authorization": f"Bearer {who.token}"} if who.token else {}
+            return path, {"Host": host} | bearer
+        request = AWSRequest(method, f"http://{host}{path}",
+                             data=body if who.presigns_s is None else None)
         arguments = Credentials(*who.key), "s3", "anywhere"
         (S3SigV4Auth(*arguments) if who.presigns_s is None else
          S3SigV4QueryAuth(*arguments, who.presigns_s)).add_auth(request)
@@ -94,7 +96,8 @@ class Peer:
         link = self.links.setdefault((who.name, listener), http.client.HTTPConnection(
             "127.0.0.1", self.ports[listener], timeout=PATIENCE_S))
         path, signed = self.head(who, listener, method, path, body)
-        link.request(method, path, body, signed | {k.replace("_", "-"): v for k, v in headers.items()})
+        link.request(method, path, body,
+                     signed | {k.replace("_", "-"): v for k, v in headers.items()})
         response = link.getresponse()
         self.index = response.getheader("X-Consul-Index")
         if response.status == 200 and "/watch" in path:
@@ -186,13 +189,16 @@ def plant(p):
         {"http": url, "headers": {"X-Key": "planted-secret"}}, {"http": "/up?planted-secret"}]})
     assert p.send(ROOT, "consul", "PUT", "/v1/agent/service/register", json.dumps({
         "Name": "api", "ID": "api-2", "Port": 1,
-        "Check": {"HTTP": url, "Interval": "1s", "Header": {"X-Key": ["planted-secret"]}}}))[0] == 200
+        "Check": {"HTTP": url, "Interval": "1s", "Header": {"X-Key": ["planted-secret"]}},
+    }))[0] == 200
     assert p.send(ROOT, "consul", "PUT", "/v1/catalog/register", json.dumps({
-        "Node": "api", "Address": "127.0.0.1", "Service": {"Service": "api", "Tags": [FOREIGN]}}))[0] == 200
+        "Node": "api", "Address": "127.0.0.1", "Service": {"Service": "api", "Tags": [FOREIGN]},
+    }))[0] == 200
     p.api("PUT", "/v1/routes/api-1", {"host": "api.example", "service": "api",
                                       "request_headers": {"X-Key": "route-header-secret"}})
     p.api("PUT", "/v1/backups/plan", {"destination": "s3://backups/daily", "environment": {
-        "AWS_ENDPOINT_URL": url, "AWS_ACCESS_KEY_ID": "k", "AWS_SECRET_ACCESS_KEY": "planted-secret"}})
+        "AWS_ENDPOINT_URL": url, "AWS_ACCESS_KEY_ID": "k",
+        "AWS_SECRET_ACCESS_KEY": "planted-secret"}})
     pem = subprocess.run(
         ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
          "-nodes", "-subj", "/CN=api", "-addext", "subjectAltName=DNS:api.example", "-keyout", "-"],
@@ -203,8 +209,8 @@ def plant(p):
     (p.folder / "site/index.html").write_text("hello")
     p.tool("site", "deploy", p.folder / "site", "www.example", "--basic-auth", "ann:a-password")
     wait_until("the checks have run", lambda: all(
-        check["output"] or check["kind"] == "ttl" for instance in p.api("GET", "/v1/services/api")["instances"]
-        for check in instance["checks"]))
+        check["output"] or check["kind"] == "ttl"
+        for instance in p.api("GET", "/v1/services/api")["instances"] for check in instance["checks"]))
     assert "planted-secret" in json.dumps(p.api("GET", "/v1/services"))
 
 
@@ -265,9 +271,10 @@ def try_http(p, who, listener, table):
             is_allowed = who.may(listener, right, is_own)
             if is_allowed and right == "admin":  # checked after the rights, and before any effect
                 path += "?unknown=1"
-            status, reply = (post_form(p, who, at) if (method, pattern) == ("POST", "/{bucket}") else
-                             p.send(who, listener, method, path, data))
-            is_refused = (status in (401, 403) or (listener, status, who.key) == ("s3", 501, None) or
+            status, reply = (post_form(p, who, at) if (method, pattern) == ("POST", "/{bucket}")
+                             else p.send(who, listener, method, path, data))
+            is_refused = (status in (401, 403) or
+                          (listener, status, who.key) == ("s3", 501, None) or  # a bearer token
                           (path == "/v1/batch" and '"status":403' in reply))
             what = f"{listener} {method} {path} {data.decode()}"
             # To an application, Consul's routes answer as if other services did not exist.
@@ -291,7 +298,8 @@ def redis_reply(stream):
     line = stream.readline().decode()
     if line[:1] == "$" and line[1] != "-":
         return line + stream.read(int(line[1:]) + 2).decode(errors="replace")
-    return line + "".join(redis_reply(stream) for _ in range(int(line[1:]) if line[:1] == "*" else 0))
+    count = int(line[1:]) if line[:1] == "*" else 0
+    return line + "".join(redis_reply(stream) for _ in range(count))
 
 
 def try_redis(p, who, arities):
@@ -373,7 +381,8 @@ def open_request(p, who, listener, line, kind):
         link = p.connect("redis", f"AUTH {who.token}\r\n{line}\r\n".encode())
         link.recv(1)
         return link
-    method, path = line.replace("<large>", "large" if who.limit == "application" else "mine/large").split()
+    large = "large" if who.limit == "application" else "mine/large"
+    method, path = line.replace("<large>", large).split()
     path = fill(path.replace("<index>", "INDEX"), who.own)
     if "INDEX" in path:
         p.send(who, listener, method, path.split("?")[0])
@@ -404,7 +413,8 @@ def open_requests(p, who):
     for link, _, line, kind in opened:
         if kind == "download":
             link.recv(1, socket.MSG_PEEK)
-        wait_until(f"{line} has begun", lambda link=link: in_flight(p, link) or not is_valid(p, who))
+        wait_until(f"{line} has begun",
+                   lambda link=link: in_flight(p, link) or not is_valid(p, who))
     return opened
 
 
@@ -434,7 +444,8 @@ def expect_ended(p, who, opened):
             except TimeoutError:
                 is_closed = False
         is_answered = listener != "redis" and data.startswith(b"HTTP/") and (
-            len(data) > len(LARGE) if kind == "download" else not re.search(b"chunked|request-timeout|RequestTimeout|bytes per second", data))
+            len(data) > len(LARGE) if kind == "download" else
+            not re.search(b"chunked|request-timeout|RequestTimeout|bytes per second", data))
         p.expect(is_closed and not is_answered, who, f"{line} {kind} has not ended: {data[:200]}")
 
 
@@ -443,7 +454,7 @@ def ended(who):
 
 
 def expect_all_ended(p, callers, opened):
-    for who, requests in zip(callers, opened):
+    for who, requests in zip(callers, opened, strict=True):
         expect_ended(p, who, requests)
     for who in callers:
         try_everything(p, ended(who))

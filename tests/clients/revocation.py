@@ -39,7 +39,8 @@ def a_peer_that_is_cut_off_is_named(stack, folder):
     first = stack.enter_context(daemon(folder, "n1", "cluster.partitions=1024"))
     seeds = f"mesh.seeds=127.0.0.1:{first.mesh}"
     second = stack.enter_context(daemon(folder, "n2", seeds))
-    third = stack.enter_context(daemon(folder, "n3", seeds, f"http.admin_token_file={folder}/token"))
+    third = stack.enter_context(
+        daemon(folder, "n3", seeds, f"http.admin_token_file={folder}/token"))
     wait_until("the peers have joined", lambda: json.loads(
         ask(first, "", "GET", "/v1/cluster")[1]).get("members", {}).get("active") == 3)
     admin = tool(first, "", "token", "add", "ops", "admin")
