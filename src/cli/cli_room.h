@@ -500,7 +500,7 @@ int cli_space_path(const char *name, char path[CLI_URL_MAX]);
 /* cli_space_own makes an object of what a namespace, shown by /v1/namespaces, sets itself. */
 json_t *cli_space_own(const json_t *shown);
 /* cli_space_patch changes the settings that `patch` names; null resets one. If the cluster has
- * cells or no quorum, it reads all settings and replaces them. The caller checks and closes
+ * cells, it reads all settings and replaces them. The caller checks and closes
  * `reply`. */
 int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool is_forced,
                     struct cli_reply *reply);

@@ -122,7 +122,8 @@ TEST(test_a_pipe_that_shrinks_a_file_gets_a_warning)
     expect("seq 100 | gossamer file put - dumps/db 2>&1 | grep -c warning", 1, "0\n");
     expect("seq 90 | gossamer file put - dumps/db 2>&1 | grep -c warning", 1, "0\n");
     expect("echo 1 | gossamer file put - dumps/db", 0, "warning: 2 bytes replaced a file of 261");
-    expect("true | gossamer file put - dumps/db", 0, "warning: 0 bytes replaced a file of 2;");
+    expect("true | gossamer file put - dumps/db", 2, "the pipe is empty");
+    expect("gossamer file get dumps/db -", 0, "1\n");
 }
 
 TEST(test_sync_suggests_no_retry_after_a_permanent_error)

@@ -164,7 +164,7 @@ TEST_WITH(test_conflicts_are_resolved, find_tool, NULL)
     split("/v1/kv/shop/cart");
     split("/v1/kv/shop/list");
     expect("gossamer conflicts", 0, "shop/cart ");
-    expect("gossamer namespaces convert shop sorted", 0, "conflicting values is copied: cart");
+    expect("gossamer namespaces convert shop sorted", 8, "only the newest of its conflicting");
     expect("gossamer resolve shop/cart", 4, " | milk,");
     expect("gossamer resolve shop/cart --keep 2 && gossamer get shop/cart", 0, "milk,");
     expect("gossamer conflicts shop/cart", 0, "no key has conflicting values");

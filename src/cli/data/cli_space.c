@@ -279,15 +279,13 @@ int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool
                     struct cli_reply *reply)
 {
     char url[CLI_URL_MAX + 16];
-    bool lacks_quorum, is_strong;
+    bool is_strong;
     json_auto_t *shown = NULL, *own = NULL;
     int code;
 
     (void)snprintf(url, sizeof(url), "%s%s", path, is_forced ? "?force=true" : "");
     code = cli_ask_with_json(cli, "PATCH", url, patch, reply);
-    lacks_quorum = reply->status == 503 && reply->body.size > 0 &&
-                   memmem(reply->body.data, reply->body.size, "/problems/quorum-", 17);
-    if (code != CLI_DONE || !(lacks_quorum || reply->status == 501))
+    if (code != CLI_DONE || reply->status != 501)
         return code;
     code = cli_get_optional(cli, path, 404, &shown);
     if (code != CLI_DONE)
@@ -299,16 +297,9 @@ int cli_space_patch(const struct cli *cli, const char *path, json_t *patch, bool
         return cli_fail(CLI_USAGE, "specify a value",
                         "`replicas` and `conflict=strong` cannot be reset");
     }
-    if (lacks_quorum && is_strong)
-        json_object_del(own, "conflict"); /* it stays, and naming it needs a quorum */
     space_merge(own, patch);
     cli_reply_close(reply);
-    code = cli_ask_with_json(cli, "PUT", url, own, reply);
-    if (code == CLI_DONE && reply->status < 300 && lacks_quorum)
-        fputs("warning: no majority confirmed this change, so it may undo changes that were made "
-              "at unreachable peers\n",
-              stderr);
-    return code;
+    return cli_ask_with_json(cli, "PUT", url, own, reply);
 }
 
 /* Decides whether a change that the peer refused goes ahead for the other namespaces too. */
@@ -354,8 +345,7 @@ static bool space_may_become_spread(const struct cli *cli, const char *path, con
 {
     json_auto_t *shown = NULL;
 
-    if (json_object_get(patch, "placement") ||
-        (!json_object_get(patch, "replicas") && !json_object_get(patch, "conflict")))
+    if (json_object_get(patch, "placement") || !json_object_get(patch, "conflict"))
         return false;
     shown = cli_ask_peer(cli, "", path);
     return cli_has_text(shown, "placement", "together");
@@ -377,10 +367,8 @@ static int space_send(const struct cli *cli, const char *path, json_t *patch)
     if (code == CLI_DONE && was_together && cli_has_text(shown, "placement", "spread"))
         fprintf(stderr,
                 "note: %s now has placement=spread, which makes scripts, transactions and "
-                "pipelines slower%s\n",
-                cli->arguments[0],
-                json_object_get(patch, "conflict") ? ""
-                                                   : "; set placement=together to change it back");
+                "pipelines slower\n",
+                cli->arguments[0]);
     return code;
 }
 

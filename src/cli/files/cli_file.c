@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <poll.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -64,6 +65,14 @@ static void put_warn_if_shrunk(const json_t *file, json_int_t before)
                 cli_integer(file, "size"), before);
 }
 
+/* Waits until a pipe has data, and returns true if it is closed instead. */
+static bool put_pipe_is_empty(int fd)
+{
+    struct pollfd pipe = {.fd = fd, .events = POLLIN};
+
+    return poll(&pipe, 1, -1) == 1 && !(pipe.revents & POLLIN);
+}
+
 int cli_file_put(struct cli *cli)
 {
     const char *source = cli->arguments[0];
@@ -89,7 +98,11 @@ int cli_file_put(struct cli *cli)
         fputs("Type the content, then press Enter and Ctrl-D.\n", stderr);
     client.type = cli_file_type(source);
     before = put_size_replaced(&client, &name, fd);
-    code = cli_file_upload(&client, &name, fd, &file);
+    if (before > 0 && put_pipe_is_empty(fd))
+        code = cli_fail(CLI_USAGE, "to empty the file, upload /dev/null",
+                        "the pipe is empty; nothing was changed");
+    else
+        code = cli_file_upload(&client, &name, fd, &file);
     if (!is_input)
         close(fd);
     if (code != CLI_DONE)

@@ -99,6 +99,18 @@ static bool cell_has_escapes(struct slice text)
     return false;
 }
 
+static bool cell_is_amount(struct slice text)
+{
+    bool has_digit = false;
+
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] > ':' && text.data[i] < 0x80)
+            return false;
+        has_digit |= text.data[i] >= '0' && text.data[i] <= '9';
+    }
+    return has_digit;
+}
+
 uint16_t sql_cell_seen(const struct sql_cell *cell)
 {
     struct slice text = cell->bytes;
@@ -111,7 +123,7 @@ uint16_t sql_cell_seen(const struct sql_cell *cell)
         return SEEN_TEXT | SEEN_WORDS | SEEN_ESCAPED;
     /* Most text begins with a letter, and this runs for every row. */
     if (text.size == 0 || text.data[0] > '9' || !sql_is_number(text))
-        return SEEN_TEXT | SEEN_WORDS;
+        return SEEN_TEXT | SEEN_WORDS | (cell_is_amount(text) ? SEEN_AMOUNT : 0);
     return SEEN_TEXT | SEEN_OTHER_NUMBER | (text.data[0] == '0' ? SEEN_CODE : 0);
 }
 

@@ -307,12 +307,13 @@ static bool column_needs_digits(const struct sql_column *column)
             ((column->uses & NEEDS_NUMBER) && !(column->uses & USE_ORDER)));
 }
 
-/* Returns whether a condition such as `price > 100` has met words among numeric strings. SQLite
- * takes them for greater than every number. */
+/* Returns whether a condition such as `price > 100` has met amounts such as $9, or words among
+ * numeric strings. SQLite takes them for greater than every number. */
 static bool column_ranks_words(const struct sql_input *input, const struct sql_column *column)
 {
-    return input->counts[COUNT_WORDS] > 0 && (column->seen & (SEEN_IN_HASH | SEEN_QUOTED)) &&
-           (column->seen & SEEN_WORDS) && (column->uses & USE_NUMBER) && (column->uses & USE_ORDER);
+    return input->counts[COUNT_WORDS] > 0 && !column->is_key && (column->seen & SEEN_WORDS) &&
+           (column->seen & (SEEN_IN_HASH | SEEN_QUOTED | SEEN_AMOUNT)) &&
+           (column->uses & USE_NUMBER) && (column->uses & USE_ORDER);
 }
 
 bool sql_check_types(struct sql_plan *plan, bool may_repeat, struct sql_error *error)
@@ -329,10 +330,11 @@ bool sql_check_types(struct sql_plan *plan, bool may_repeat, struct sql_error *e
                                 "round; value -> '$.\"FIELD\"' is their exact text",
                                 input->table.name, column->name);
             if (column_ranks_words(input, column))
-                return sql_fail(error, STATUS_BAD,
-                                "%s.%s has both numbers and other text, which would count as "
-                                "greater; put typeof(\"%s\") <> 'text' first in the condition",
-                                input->table.name, column->name, column->name);
+                return sql_fail(
+                    error, STATUS_BAD,
+                    "%s.%s has text that is not a plain number and would count as "
+                    "greater; convert it, or begin the condition with typeof(\"%s\") <> 'text'",
+                    input->table.name, column->name, column->name);
             if (!needs_digits && !column_is_misread(plan, column))
                 continue;
             if (!may_repeat || !column_may_be_text(column))

@@ -71,6 +71,7 @@ enum {
     SEEN_QUOTED = 1024,      /* as SEEN_IN_HASH, but a string of JSON or a whole value */
     SEEN_CODE = 2048,        /* SEEN_OTHER_NUMBER with a leading zero, like 007 */
     SEEN_HUGE = 4096,        /* an integer beyond 64 bits that was converted to a real */
+    SEEN_AMOUNT = 8192,      /* SEEN_WORDS with digits and no letters, like $9, 25,50 or a date */
 };
 
 /* What a statement does with a column. */

@@ -282,7 +282,6 @@ static const char *const CASES[][2] = {
     {"SELECT expires - modified FROM users", "leading digits"},
     {"SELECT sum(city = 'a'), sum(length(city)), 1 + tags ->> 0, city || 1 FROM users", NULL},
     {"SELECT sum(sum), sum(CAST(user AS real)) FROM orders", NULL},
-    {"SELECT 1 FROM users WHERE modified > unixepoch() + 1", "users.modified has text"},
     {"SELECT 1 FROM users WHERE modified > strftime('%s')", "datetime()"},
     {"SELECT 1 FROM users WHERE '2026-09-21T08:00:00Z' < modified", "datetime()"},
     {"SELECT 1 FROM users WHERE modified > datetime('2026-09-21T08:00') OR modified > '2026'",
@@ -826,7 +825,10 @@ TEST(test_numeric_strings_compare_as_numbers)
     expect("SELECT min(value), max(value) FROM n", "[[-1234567890123456789,300]]");
     expect("SELECT value FROM n WHERE value = '9'", "[['9']]");
     sql_fixture_put(&fixture, "n", "word", "hello");
-    expect_error("SELECT key FROM n WHERE value > 100", STATUS_BAD, "other text", "");
+    expect_error("SELECT key FROM n WHERE value > 100", STATUS_BAD, "not a plain number", "");
+    sql_fixture_put(&fixture, "m", "a", "{\"p\":\"25,50\"}");
+    expect_error("SELECT key FROM m WHERE p > 100", STATUS_BAD, "not a plain number", "");
+    expect_error("SELECT key FROM m WHERE modified > unixepoch()", STATUS_BAD, "not a plain", "");
     expect("SELECT key FROM n WHERE typeof(value) <> 'text' AND value > 100", "[['many']]");
     expect("SELECT key FROM n WHERE key LIKE 'm%' AND value > 100", "[['many']]");
     expect("SELECT key FROM n WHERE value = 9", "[['few']]");

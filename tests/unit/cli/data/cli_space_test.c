@@ -63,6 +63,20 @@ TEST(test_peers_count)
     stub_close(&stub);
 }
 
+/* A PUT would succeed, and undo what was changed at the other peers. */
+TEST(test_set_fails_without_a_majority)
+{
+    struct stub stub;
+    struct told told;
+
+    stub_override = (struct stub_override){"PATCH /v1/namespaces/", "503 Failed",
+                                           "{\"type\":\"/problems/quorum-unreachable\"}", NULL};
+    stub_open(&stub);
+    tool(&told, "namespaces", "set", "app", "ttl=1h", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_UNAVAILABLE);
+    stub_close(&stub);
+}
+
 TEST(test_a_ttl_on_the_defaults_is_confirmed)
 {
     struct stub stub;
