@@ -301,3 +301,27 @@ TEST(test_a_write_does_not_discard_one_whose_local_commit_has_failed)
     assert_int_equal(net_do(net, 1, &get)->values, 2);
     net_delete(net);
 }
+
+/* The peer is asked in each millisecond while it learns the placement and recovers. */
+TEST(test_a_peer_that_has_lost_its_disk_reports_no_key_as_missing)
+{
+    for (unsigned peers = 3; peers <= 5; peers += 2) {
+        struct net *net = net_formed(peers, 3);
+        struct net_peer *wiped = &net->peers[1];
+
+        net_fill(net, peers, 8);
+        net_kill(net, 1);
+        store_memory_delete(wiped->memory);
+        wiped->memory = store_memory_new(64u << 20);
+        wiped->boots = 0;
+        net_boot(net, 1);
+        for (unsigned ms = 0; ms < 2000; ms++) {
+            char key[] = {'k', (char)('0' + ms % 8), 0};
+
+            assert_int_not_equal(net_value(net, 1, key)->status, STATUS_MISSING);
+            net_run(net, 1);
+        }
+        assert_int_equal(net->reply.status, STATUS_OK);
+        net_delete(net);
+    }
+}
