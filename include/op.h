@@ -567,6 +567,9 @@ struct op_tokens {
     struct slice hash;
     uint64_t made_ms, expires_ms;
     uint64_t id;
+    /* TOKENS_CREATE: the generation (token.h) is by default the latest that this peer knows. */
+    uint32_t generation;
+    bool has_generation, is_revoked;
     enum token_step step;
     uint8_t scopes; /* TOKEN_* bits */
     bool is_own;    /* `hash` is that of this peer's admin token file */

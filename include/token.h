@@ -29,6 +29,9 @@ struct token {
     uint64_t made_ms, expires_ms;     /* wall clocks; 0: it lives until it is revoked */
     uint64_t machine; /* the id8 of the peer that has it as its admin token file, or 0 */
     uint64_t origin;  /* see token_origin; 0: its own id */
+    /* Adding and removing an application each begin a new generation of its name. A token for its
+     * data (token_owner) is revoked when a token of a later generation becomes known. */
+    uint32_t generation;
     bool is_revoked;
     bool is_released; /* it is revoked, and the operator has since switched authentication off */
 };
@@ -78,6 +81,12 @@ bool app_is_name(struct slice name);
 struct tokens;
 /* app_has_tokens returns whether a list, which may be NULL, has a token of an application. */
 bool app_has_tokens(const struct tokens *tokens, struct slice name, bool counts_revoked);
+/* token_owner returns the application that would own all data in a token's reach, or nothing.
+ * app_of_prefix does the same for the prefix of a token. */
+struct slice app_of_prefix(struct slice prefix);
+struct slice token_owner(const struct token *token);
+/* tokens_generation returns the latest generation among the tokens with this owner, or 0. */
+uint32_t tokens_generation(const struct tokens *tokens, struct slice app);
 /* app_of returns the application that would own a namespace, or an empty slice. */
 struct slice app_of(struct slice ns);
 /* app_namespace returns the name of an application followed by a suffix. */

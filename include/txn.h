@@ -86,6 +86,8 @@ uint8_t txn_record_replicas(struct slice ns);
 /* Holds the Redis functions of an application in the key "@NAME", and all others in "@". It is
  * strong, and is backed up. */
 #define FUNCTIONS_NAMESPACE "_functions"
+/* The records of applications (edge_apps.h). Its keys are strong. */
+#define APPS_NAMESPACE "_apps"
 /* The media type of the key of a large file, whose value is not the content. */
 #define FILE_MANIFEST_TYPE "application/vnd.gossamer.manifest"
 /* The keys of a bucket that begin with this are not files. It is the row name of "\0files/". */

@@ -61,6 +61,29 @@ struct slice app_of(struct slice ns)
                : SLICE_NONE;
 }
 
+struct slice app_of_prefix(struct slice prefix)
+{
+    size_t mark = prefix.size > 0 && prefix.data[0] == APP_MARK;
+
+    return app_of(mark ? slice_of(prefix.data + 1, prefix.size - 1) : text_split(&prefix, '/'));
+}
+
+struct slice token_owner(const struct token *token)
+{
+    return app_of_prefix(slice_of(token->prefix, token->prefix_size));
+}
+
+uint32_t tokens_generation(const struct tokens *tokens, struct slice app)
+{
+    uint32_t latest = 0;
+
+    for (uint32_t i = 0; tokens && app.size > 0 && i < tokens_count(tokens); i++)
+        if (tokens_at(tokens, i)->generation > latest &&
+            slice_equal(token_owner(tokens_at(tokens, i)), app))
+            latest = tokens_at(tokens, i)->generation;
+    return latest;
+}
+
 static struct label app_join(const char *before, struct slice app, const char *after)
 {
     struct writer out = writer_local(NAME_SIZE_MAX);

@@ -94,3 +94,4 @@ CHECK_STEPS += apps
 .PHONY: apps
 apps: $(TESTED_PROGRAMS) ## applications, managed certificates, daily backups and drains, with three peers
 	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/apps.py
+	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/isolation.py

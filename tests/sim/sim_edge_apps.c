@@ -5,11 +5,13 @@
  *   U12 an application receives only its own values and messages, and no request for the keys of
  *       another one succeeds
  *   U13 while peers drain, an INCR returns more than any that was acknowledged before it was sent
+ *   U14 a token for an application's data ends at all peers if it was created before a removal
  *
  * A client belongs to the application `rank % APPS`, whose name is the value of its keys. */
 #include "sim_edge.h"
 
 #define APPS 2u
+#define BRIEF_TOKENS 400u
 
 static const char *const NAMES[APPS] = {"shop", "shop-2"};
 
@@ -155,6 +157,74 @@ static void apps_end_history(struct front_client *client)
         (void)front_await(client, apps_ask_end_history, app);
 }
 
+/* --- one operator adds and removes a third application, while others create tokens for its data */
+
+struct brief_state {
+    char tokens[BRIEF_TOKENS][TOKEN_TEXT_SIZE];
+    uint32_t count, ended; /* the first `ended` were created before a removal that succeeded */
+    bool is_added;
+};
+
+static void brief_on_token(struct front_client *client, uint32_t tag,
+                           const struct front_reply *reply)
+{
+    struct brief_state *state = client->state;
+
+    (void)tag;
+    client->successes += reply->status == 201;
+    client->must_close = true;
+    client->rest_until = client->front->sim->now + INSTANT_MS(150);
+    if (reply->status == 201 && state->count < BRIEF_TOKENS)
+        (void)snprintf(state->tokens[state->count++], TOKEN_TEXT_SIZE, "%s",
+                       front_text(json_object_get(reply->value, "token")));
+}
+
+/* `before` is 0 for an addition, and else one more than the number of tokens at the removal. */
+static void brief_on_change(struct front_client *client, uint32_t before,
+                            const struct front_reply *reply)
+{
+    struct brief_state *state = client->state;
+
+    client->successes += reply->status / 100 == 2;
+    client->must_close = true;
+    client->rest_until = client->front->sim->now + INSTANT_MS(150);
+    state->is_added = before == 0 || (reply->status != 204 && reply->status != 404);
+    if (before > 0 && reply->status == 204)
+        state->ended = before - 1;
+}
+
+static void brief_next(struct front_client *client)
+{
+    struct brief_state *state = client->state;
+
+    if (client->rank > 0 && state->count < BRIEF_TOKENS)
+        front_http(client, FRONT_ON(brief_on_token, 0),
+                   "{\"name\":\"t\",\"scopes\":[\"read\"],\"prefix\":\"brief_kv\"}",
+                   "POST /v1/tokens");
+    else if (client->rank > 0)
+        front_http(client, FRONT_ON(apps_on_drain, 0), "", "DELETE /v1/self/drain");
+    else if (state->is_added)
+        front_http(client, FRONT_ON(brief_on_change, state->count + 1), "",
+                   "DELETE /v1/apps/brief?confirm=brief");
+    else
+        front_http(client, FRONT_ON(brief_on_change, 0), "{\"adopt\":true}", "POST /v1/apps/brief");
+}
+
+static void brief_audit(struct front_client *client)
+{
+    const struct brief_state *state = client->state;
+    struct sim *sim = client->front->sim;
+
+    sim_run(sim, sim->now + INSTANT_S(10)); /* the peers compare their lists */
+    for (uint32_t peer = 0; peer < sim->node_count; peer++)
+        for (uint32_t i = 0; sim->nodes[peer].node && i < state->ended; i++)
+            if (tokens_find(node_tokens(sim->nodes[peer].node), slice_text(state->tokens[i]), 0))
+                sim_fail(sim, "U14: peer-%u accepts token %u of a removed application", peer, i);
+}
+
+static const struct front_workload BRIEF = {"apps-brief", FRONT_HTTP, sizeof(struct brief_state),
+                                            brief_next, brief_audit};
+
 static const struct front_workload WORKLOADS[] = {
     {"apps-drain", FRONT_HTTP, sizeof(struct apps_state), apps_next_drain, apps_end_history},
     {"apps-http", FRONT_HTTP, 1, apps_next_http, NULL},
@@ -178,6 +248,8 @@ static void apps_start(struct sim *sim)
     front->is_clustered = false;
     for (uint32_t i = 0; i < FRONT_COUNT(WORKLOADS); i++)
         front_add_clients(front, &WORKLOADS[i], counts[i]);
+    if (!sim->part)
+        front_add_clients(front, &BRIEF, 4);
     front_make_strong(front);
     if ((reply = front_await(front->clients, apps_ask_token, 0)))
         (void)snprintf(sim->token, sizeof(sim->token), "%s",

@@ -166,7 +166,7 @@ static void app_summarize(json_t *app)
 static const struct cli_column app_columns[] = {
     {"NAME", "name", false},          {"KEYS", "keys", true},       {"BYTES", "bytes", true},
     {"INSTANCES", "instances", true}, {"HEALTHY", "healthy", true}, {"TOKENS", "token_count", true},
-    {"HOSTS", "hosts", false}};
+    {"STATE", "state", false},        {"HOSTS", "hosts", false}};
 
 static void app_warn_if_truncated(const json_t *app)
 {

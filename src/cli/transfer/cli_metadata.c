@@ -11,6 +11,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "token.h"
+
 #define CERT_AUTHORITY "@ca" /* the name of the cluster's CA in the API */
 #define AUTHORITY_WAIT_S 30
 #define OMITTED "omitted"
@@ -25,7 +27,7 @@ struct metadata {
 
 /* Restores one item, which it may change. */
 typedef void metadata_restore(struct metadata *job, json_t *item);
-static metadata_restore restore_index, restore_route, restore_s3_key, restore_token,
+static metadata_restore restore_index, restore_app, restore_route, restore_s3_key, restore_token,
     restore_certificate;
 
 static const struct metadata_list {
@@ -36,6 +38,7 @@ static const struct metadata_list {
     bool has_secrets;
 } lists[] = {
     {"indexes", "indexes", "/v1/indexes", "indexes", NULL, restore_index, false},
+    {"apps", "applications", "/v1/apps?sizes=false", "apps", "name", restore_app, false},
     {"routes", "routes and sites", "/v1/routes", "routes", "id", restore_route, false},
     {"s3_keys", "S3 keys", "/v1/s3/keys", "keys", "access_key_id", restore_s3_key, true},
     {"tokens", "tokens", "/v1/tokens", "tokens", "id", restore_token, true},
@@ -206,6 +209,75 @@ static void restore_index(struct metadata *job, json_t *item)
     cli_url(path, "/v1/indexes/", slice_text(CLI_TEXT(item, "ns")));
     cli_url_add(path, "/", slice_text(CLI_TEXT(item, "field")));
     metadata_send(job, &(struct cli_request){.method = "PUT", .path = path}, path);
+}
+
+static void restore_app(struct metadata *job, json_t *item)
+{
+    json_auto_t *body = json_pack("{s:O}", "created", json_object_get(item, "created"));
+    char path[CLI_URL_MAX];
+
+    cli_url(path, "/v1/apps/", slice_text(CLI_TEXT(item, "name")));
+    if (cli_has_text(item, "state", "ready"))
+        metadata_send(
+            job,
+            &(struct cli_request){.method = "POST", .path = path, .json = body, .expected = 409},
+            path);
+}
+
+/* Returns whether an application of the cluster is not the archive's one with that name. Archives
+ * of 0.3.0 have only its tokens. */
+static bool metadata_is_namesake(const json_t *saved, const json_t *app)
+{
+    const json_t *old = metadata_find(json_object_get(saved, "apps"), "name", app);
+    json_t *token;
+    size_t at;
+
+    json_array_foreach (json_object_get(app, "tokens"), at, token)
+        if (metadata_find(json_object_get(saved, "tokens"), "id", token))
+            return false;
+    return cli_has_text(app, "state", "ready") &&
+           !json_equal(json_object_get(old, "created"), json_object_get(app, "created"));
+}
+
+/* Removes the access to an application's data from the archive's credentials. Returns whether they
+ * had any. */
+static bool metadata_withdraw(const json_t *saved, struct slice app)
+{
+    json_t *tokens = json_object_get(saved, "tokens"), *keys = json_object_get(saved, "s3_keys");
+    bool had_access = false;
+
+    for (size_t i = json_array_size(tokens); i-- > 0;)
+        if (slice_equal(app_of_prefix(slice_text(CLI_TEXT(json_array_get(tokens, i), "prefix"))),
+                        app))
+            had_access |= json_array_remove(tokens, i) == 0;
+    for (size_t i = json_array_size(keys); i-- > 0;) {
+        json_t *key = json_array_get(keys, i), *buckets = json_object_get(key, "buckets");
+
+        for (size_t k = json_array_size(buckets); k-- > 0;)
+            if (slice_equal(app_of(slice_of(json_string_value(json_array_get(buckets, k)),
+                                            json_string_length(json_array_get(buckets, k)))),
+                            app))
+                had_access |= json_array_remove(buckets, k) == 0;
+        if (json_array_size(buckets) > 0)
+            (void)json_object_set(key, "bucket", json_array_get(buckets, 0));
+        else if (json_is_array(buckets))
+            (void)json_array_remove(keys, i);
+    }
+    return had_access;
+}
+
+static void metadata_spare_namesakes(const json_t *saved, const json_t *apps)
+{
+    json_t *app;
+    size_t at;
+
+    json_array_foreach (apps, at, app)
+        if (metadata_is_namesake(saved, app) &&
+            metadata_withdraw(saved, slice_text(CLI_TEXT(app, "name"))))
+            fprintf(stderr,
+                    "note: the backup's credentials for %s were not restored, because this cluster "
+                    "has another application with that name\n",
+                    CLI_TEXT(app, "name"));
 }
 
 /* A route below a protected one must state its own access rules, even if it has none. */
@@ -389,6 +461,8 @@ int cli_metadata_restore(const struct cli *cli, const json_t *saved, bool gives_
         code = metadata_read(cli, list, false, &own);
         (void)json_object_set_new(existing, list->name, own);
         job.existing = own;
+        if (list->restore == restore_app)
+            metadata_spare_namesakes(saved, own);
         if (code == CLI_DONE)
             metadata_restore_list(&job, list, json_object_get(saved, list->name), withheld);
     }

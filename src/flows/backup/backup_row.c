@@ -8,13 +8,9 @@
  * audit log, or revive a Consul session. */
 bool backup_includes(struct slice ns)
 {
-    static const char EXCLUDED[][NS_SIZE_MAX + 1] = {FILES_NAMESPACE,
-                                                     SESSIONS_NAMESPACE,
-                                                     AUDIT_NAMESPACE,
-                                                     LOG_NAMESPACE,
-                                                     RESP_NAMESPACE,
-                                                     CERTS_NAMESPACE,
-                                                     "_s3"};
+    static const char EXCLUDED[][NS_SIZE_MAX + 1] = {
+        FILES_NAMESPACE, SESSIONS_NAMESPACE, AUDIT_NAMESPACE, LOG_NAMESPACE,
+        RESP_NAMESPACE,  CERTS_NAMESPACE,    APPS_NAMESPACE,  "_s3"};
 
     for (size_t i = 0; i < sizeof EXCLUDED / sizeof *EXCLUDED; i++)
         if (slice_equal(ns, slice_text(EXCLUDED[i])))

@@ -127,6 +127,7 @@ static uint32_t spaces_read(struct node *node, const struct node_task *task, boo
             if (slice_equal(row.name, slice_text(AUDIT_NAMESPACE)) ||
                 slice_equal(row.name, slice_text(SESSIONS_NAMESPACE)) ||
                 slice_equal(row.name, slice_text(RESP_NAMESPACE)) ||
+                slice_equal(row.name, slice_text(APPS_NAMESPACE)) ||
                 slice_equal(row.name, slice_text(LOG_NAMESPACE)) ||
                 slice_equal(row.name, slice_text(CERTS_NAMESPACE)))
                 continue;
@@ -285,8 +286,7 @@ struct slice node_spaces_total(struct node *node, const struct node_task *task)
     struct result total = {.kind = OP_SPACE_LIST};
     const struct result_space *rows = spaces_collect(node, task, &total);
 
-    write_u8(&out, SPACES_TOTAL |
-                       (total.spaces.is_counting ? SPACES_ESTIMATE : 0) |
+    write_u8(&out, SPACES_TOTAL | (total.spaces.is_counting ? SPACES_ESTIMATE : 0) |
                        (total.spaces.is_partial ? SPACES_PARTIAL : 0));
     for (uint32_t i = 0; i < total.spaces.count; i++) {
         if (out.size + SPACES_ROW + rows[i].name.size > out.capacity) {

@@ -5,6 +5,22 @@
 
 #define TOKENS_AIR 24 /* places that stay free for what is made at several peers at once */
 
+/* Revokes the tokens that were made for an earlier application with the name of this token's owner.
+ * Every peer concludes that from its own list, in whichever order the tokens arrive. */
+static void tokens_end_generations(struct node *node, const struct token *token)
+{
+    struct label owner = label_make(token_owner(token));
+    uint32_t latest = tokens_generation(node->tokens, label_slice(&owner));
+
+    for (uint32_t i = 0; latest > 0 && i < tokens_count(node->tokens); i++) {
+        const struct token *other = tokens_at(node->tokens, i);
+
+        if (!other->is_revoked && other->generation < latest &&
+            slice_equal(token_owner(other), label_slice(&owner)))
+            (void)(node_tokens_advance(node, other, TOKEN_REVOKED, 0) == STATUS_OK);
+    }
+}
+
 /* Takes in a change and writes it at once, so that no restart brings a revoked token back. OK:
  * `task` (0: none) learns of the commit; STALE, FULL; OVERLOAD: it is written later. */
 static enum status tokens_take(struct node *node, const struct token *token, uint64_t task)
@@ -47,6 +63,7 @@ static void tokens_received(struct node *node, uint64_t peer, struct slice body)
                           .expires_ms = message->expires_ms,
                           .machine = message->machine,
                           .origin = message->origin,
+                          .generation = message->generation,
                           .is_revoked = message->is_revoked != 0,
                           .is_released = message->is_revoked && !message->keeps_auth};
 
@@ -58,8 +75,10 @@ static void tokens_received(struct node *node, uint64_t peer, struct slice body)
     memcpy(token.hash, message->hash.data, TOKEN_HASH_SIZE);
     token.name_size = tokens_text(token.name, message->name);
     token.prefix_size = tokens_text(token.prefix, message->prefix);
-    if (tokens_take(node, &token, 0) != STATUS_STALE)
-        node_expel_learned(node, token_id(&token));
+    if (tokens_take(node, &token, 0) == STATUS_STALE)
+        return;
+    node_expel_learned(node, token_id(&token));
+    tokens_end_generations(node, &token);
 }
 
 static void tokens_encode(struct node *node, const void *entry, struct writer *name,
@@ -76,6 +95,7 @@ static void tokens_encode(struct node *node, const void *entry, struct writer *n
                                               .is_revoked = token->is_revoked,
                                               .keeps_auth = token_state(token) == TOKEN_REVOKED,
                                               .machine = token->machine,
+                                              .generation = token->generation,
                                               .origin = token->origin}};
 
     (void)node;
@@ -138,6 +158,7 @@ static void tokens_change(struct node *node, struct node_task *task, const struc
     const struct message message = node_replicated_message(node, SUBSYSTEM_TOKENS, token);
     enum status status = node->is_read_only ? STATUS_READ_ONLY : tokens_take(node, token, task->id);
 
+    tokens_end_generations(node, token);
     if (status == STATUS_OK)
         node_send_all(node, &message);
     else
@@ -159,6 +180,10 @@ static void tokens_add(struct node *node, struct node_task *task)
         return;
     token.name_size = tokens_text(token.name, op->tokens.name);
     token.prefix_size = tokens_text(token.prefix, op->tokens.prefix);
+    token.is_revoked = op->tokens.is_revoked;
+    token.generation = op->tokens.has_generation
+                           ? op->tokens.generation
+                           : tokens_generation(node->tokens, token_owner(&token));
     /* The end of a rotation keeps the newest token, so a wrong clock must not reorder them. */
     for (uint32_t i = 0; token_app(&token).size > 0 && i < tokens_count(node->tokens); i++) {
         const struct token *other = tokens_at(node->tokens, i);

@@ -111,6 +111,7 @@ bool node_space_is_strong(const struct node *node, struct slice ns, struct slice
            (place_spaces_is_strong(node->spaces, ns) || txn_is_record(ns) ||
             slice_equal(ns, slice_text(FILES_NAMESPACE)) ||
             slice_equal(ns, slice_text(FUNCTIONS_NAMESPACE)) ||
+            slice_equal(ns, slice_text(APPS_NAMESPACE)) ||
             slice_equal(ns, slice_text(SESSIONS_NAMESPACE)));
 }
 

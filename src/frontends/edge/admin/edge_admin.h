@@ -33,8 +33,6 @@ edge_finish edge_s3_key_body, edge_s3_policy_body;
 edge_render edge_s3_key_reply, edge_s3_keys_reply, edge_s3_lock_reply, edge_s3_policy_reply;
 
 /* --- edge_apps.c, edge_apps_show.c */
-/* edge_app_exists returns whether an application has a token or its namespaces. */
-bool edge_app_exists(const struct edge *edge, struct slice name);
 /* edge_app_environment returns the variables with which an application reaches this peer's
  * listeners at `host`, with a new token whose text is `secret`. */
 json_t *edge_app_environment(const struct edge *edge, const char *host, const struct token *token,

@@ -1,22 +1,17 @@
-/* edge_apps.c: the routes under /v1/apps. An application (token.h) has no record of its own: it
- * exists as long as it has a token or its namespaces (edge_app_exists). Each change is a flow that
- * can be repeated after an interruption:
+/* edge_apps.c: the routes under /v1/apps. Each change is a flow that can be repeated after an
+ * interruption. The application's record (edge_apps_record.c) has the state in brackets meanwhile:
  *
- *   add      check the namespaces --> create those that are missing --> create a token
+ *   add      check the names --> [adding] create the namespaces, and a token --> [ready]
  *   rotate   create a token; or, to finish, revoke all but the newest
- *   remove   revoke the tokens --> remove routes, instances, sessions and indexes --> empty and
- *            delete each namespace
+ *   remove   [removing] revoke the tokens and S3 keys --> end their generation --> remove routes,
+ *            instances, sessions and indexes --> empty and delete each namespace --> [removed]
  */
-#include "edge_admin.h"
+#include "edge_apps.h"
 
 #include <stdlib.h>
 
 #include "catalog.h"
 
-#define APP_HOST_MAX 253u /* bytes of a host name */
-#define ADOPT_HINT                                                                                 \
-    "choose another name; to give it to the application, or to continue an interrupted attempt, "  \
-    "add --force (`adopt` in the API)"
 #define HISTORY_MS UINT64_C(86400000)
 #define ERASES_MAX 3u /* of one namespace: writes may have been in flight at the revocation */
 /* The namespaces by index: the bucket, the databases from the last, and the keys. The two that show
@@ -26,24 +21,6 @@
 #define SPACE_KEYS (DATABASE_LAST + 2u)
 
 _Static_assert(INDEX_FIELD_MAX <= SERVICE_ID_MAX, "app_flow.id holds either");
-
-struct app_flow {
-    struct flow flow;
-    struct edge *edge;
-    struct label name, ns;
-    struct label prefix;            /* of its tokens */
-    char address[APP_HOST_MAX + 1]; /* by which the application reaches a peer */
-    struct op_space space;          /* the settings of new namespaces */
-    bool adopts;                    /* existing namespaces may have keys */
-    unsigned at, erases;            /* the present namespace, and the attempts to empty it */
-    uint64_t kept;                  /* the id of a token that is not revoked */
-    bool is_done, has_fault;
-    struct edge_fault fault;
-    uint8_t id[SERVICE_ID_MAX]; /* of the route, instance or index that is being removed */
-    struct file_bucket_delete deletion;
-};
-
-#define app_fail(app, ...) ((app)->has_fault = true, edge_refuse(&(app)->fault, __VA_ARGS__))
 
 static struct slice app_space(struct app_flow *app, unsigned at)
 {
@@ -55,15 +32,41 @@ static struct slice app_space(struct app_flow *app, unsigned at)
     return label_slice(&app->ns);
 }
 
-static bool app_next(struct app_flow *app, flow_step *step, const struct op *op)
-{
-    app->flow.step = step;
-    return flow_continue(&app->flow, op);
-}
-
 static void app_close(void *state)
 {
-    file_bucket_delete_close(&((struct app_flow *)state)->deletion);
+    struct app_flow *app = state;
+
+    file_bucket_delete_close(&app->deletion);
+    buffer_close(&app->s3_key);
+    json_decref(app->environment);
+}
+
+static bool app_done(struct flow *flow, const struct result *result)
+{
+    ((struct app_flow *)flow)->is_done = result->status == STATUS_OK;
+    return false;
+}
+
+/* Fails because the application is in a state that the request cannot change. */
+static bool app_refuse_state(struct app_flow *app)
+{
+    static const struct {
+        const char *detail, *hint;
+    } rows[] = {
+        [APP_REMOVED] = {"there is no application with this name",
+                         "`gossamer app list` shows the applications"},
+        [APP_ADDING] = {"an application with this name is being created",
+                        "if that was interrupted, `gossamer app add NAME --force` continues it"},
+        [APP_READY] = {"an application with this name exists",
+                       "`gossamer app rotate` gives it new credentials"},
+        [APP_REMOVING] = {"the application is being removed",
+                          "if that was interrupted, `gossamer app rm` continues it"}};
+    enum app_state state = app->record.state;
+
+    (void)app_fail(app, state == APP_REMOVED ? PROBLEM_NOT_FOUND : PROBLEM_CONFLICT,
+                   rows[state].detail);
+    edge_fault_hint(&app->fault, rows[state].hint, NULL);
+    return false;
 }
 
 static bool app_is_ipv6(struct slice text)
@@ -75,7 +78,7 @@ static bool app_is_ipv6(struct slice text)
 }
 
 /* Returns the state of a request for the application in its path. NULL: call->fault. */
-static struct app_flow *app_begin(struct edge_call *call, bool must_exist)
+static struct app_flow *app_begin(struct edge_call *call)
 {
     struct slice name = call->parts[0], address = slice_text("127.0.0.1");
     struct app_flow *app;
@@ -86,17 +89,6 @@ static struct app_flow *app_begin(struct edge_call *call, bool must_exist)
                               "begin with a letter, and not end with -");
     if (edge_auth_is_pending(&call->edge->config))
         return edge_call_null(call, PROBLEM_NOT_READY, "the peer has not joined its cluster yet");
-    if (must_exist ? !edge_app_exists(call->edge, name)
-                   : app_has_tokens(call->edge->config.tokens, name, false)) {
-        (void)edge_call_fault(call, must_exist ? PROBLEM_NOT_FOUND : PROBLEM_CONFLICT,
-                              must_exist ? "there is no application with this name"
-                                         : "an application with this name exists");
-        edge_fault_hint(call->fault,
-                        must_exist ? "`gossamer app list` shows the applications"
-                                   : "`gossamer app rotate` gives it new credentials",
-                        NULL);
-        return NULL;
-    }
     if (edge_query_get(call, "address", &address) &&
         (address.size == 0 || address.size > APP_HOST_MAX ||
          !(text_is_alnum(address, "-._") || app_is_ipv6(address))))
@@ -132,23 +124,33 @@ static const struct catalog_instance *app_find_service(const struct app_flow *ap
 
 /* --- tokens */
 
-static bool app_token_made(struct flow *flow, const struct result *result)
-{
-    ((struct app_flow *)flow)->is_done = result->status == STATUS_OK;
-    return false;
-}
+static flow_step add_finish;
 
-static bool app_make_token(struct flow *flow, const struct result *result)
+static bool app_token_made(struct flow *flow, const struct result *result)
 {
     struct app_flow *app = (struct app_flow *)flow;
 
-    return (result->status == STATUS_OK || result->status == STATUS_PRECONDITION) &&
-           app_next(app, app_token_made,
+    if (result->status != STATUS_OK)
+        return false;
+    app->kept = token_id(result->tokens.items);
+    app->environment =
+        edge_app_environment(app->edge, app->address, result->tokens.items, result->tokens.secret);
+    return app->record.state == APP_ADDING ? app_hold(app, add_finish) : app_done(flow, result);
+}
+
+/* Creates a token of the record's generation. During a removal, that token only ends the earlier
+ * generations, and is revoked from the start. */
+static bool app_make_token(struct app_flow *app, flow_step *step)
+{
+    return app_next(app, step,
                     &(struct op){.kind = OP_TOKENS,
                                  .tokens = {.step = TOKENS_CREATE,
                                             .name = label_slice(&app->name),
                                             .prefix = label_slice(&app->prefix),
-                                            .scopes = TOKEN_READ | TOKEN_WRITE}});
+                                            .scopes = TOKEN_READ | TOKEN_WRITE,
+                                            .generation = app->record.generation,
+                                            .has_generation = true,
+                                            .is_revoked = app->record.state == APP_REMOVING}});
 }
 
 /* Returns whether a token is valid and was made by `add` or `rotate`. */
@@ -158,9 +160,10 @@ static bool app_is_main_token(const struct app_flow *app, const struct token *to
            slice_equal(slice_of(token->name, token->name_size), label_slice(&app->name));
 }
 
-static flow_step remove_services;
+static flow_step remove_generation;
 
-/* Revokes the next token: with `kept`, another main one, and otherwise any. */
+/* Revokes the next token: with `kept`, another main one, and otherwise any that is limited to the
+ * application's data. */
 static bool app_revoke(struct flow *flow, const struct result *result)
 {
     struct app_flow *app = (struct app_flow *)flow;
@@ -173,54 +176,92 @@ static bool app_revoke(struct flow *flow, const struct result *result)
 
         if (app->kept
                 ? app_is_main_token(app, token) && token_id(token) != app->kept
-                : !token->is_revoked && slice_equal(token_app(token), label_slice(&app->name)))
+                : !token->is_revoked && slice_equal(token_owner(token), label_slice(&app->name)))
             return app_next(app, app_revoke,
                             &(struct op){.kind = OP_TOKENS,
                                          .tokens = {.step = TOKENS_REVOKE, .id = token_id(token)}});
     }
     app->is_done = app->kept != 0;
-    return !app->is_done && remove_services(flow, result);
+    return !app->is_done && app_keys_visit(app, remove_generation);
 }
 
-/* Makes a flow begin with a quorum's view of the settings, so that a peer that is cut off fails
- * before it has changed anything. */
-static enum edge_verdict app_run(struct edge_call *call, flow_step *step, bool with_sizes)
+static bool app_synced(struct flow *flow, const struct result *result)
+{
+    struct app_flow *app = (struct app_flow *)flow;
+
+    return result->status == STATUS_OK && app_load(app, app->then);
+}
+
+/* Makes a flow begin with a quorum's view of the settings and with the record, so that a peer that
+ * is cut off fails before it has changed anything. */
+static enum edge_verdict app_run(struct edge_call *call, flow_step *step)
 {
     struct app_flow *app = call->slot->route_data;
 
-    (void)app_next(
-        app, step,
-        &(struct op){.kind = OP_SPACE_LIST,
-                     .consistency = with_sizes ? CONSISTENCY_DEFAULT : CONSISTENCY_QUORUM,
-                     .space.with_sizes = with_sizes});
+    app->then = step;
+    (void)app_next(app, app_synced,
+                   &(struct op){.kind = OP_SPACE_LIST, .consistency = CONSISTENCY_QUORUM});
     return edge_call_flow(call, &app->flow);
 }
 
-enum edge_verdict edge_app_rotate(struct edge_call *call)
+static bool rotate_begin(struct flow *flow, const struct result *result)
 {
-    struct app_flow *app = app_begin(call, true);
-    const struct tokens *tokens = call->edge->config.tokens;
-    uint64_t newest_ms = 0;
-    bool finishes;
+    struct app_flow *app = (struct app_flow *)flow;
 
-    if (!app || !edge_query_flag(call, "finish", &finishes) || !edge_tokens_check_first(call))
-        return VERDICT_FAULT;
-    if (!finishes)
-        return app_run(call, app_make_token, false);
+    (void)result;
+    if (app->record.state == APP_REMOVED ||
+        (app->record.is_stored && app->record.state != APP_READY))
+        return app_refuse_state(app);
+    return app->record.is_stored ? app_make_token(app, app_token_made)
+                                 : app_store(app, APP_READY, rotate_begin);
+}
+
+static bool rotate_finish(struct flow *flow, const struct result *result)
+{
+    struct app_flow *app = (struct app_flow *)flow;
+    const struct tokens *tokens = app->edge->config.tokens;
+    uint64_t newest_ms = 0;
+
+    if (app->record.state != APP_READY)
+        return app_refuse_state(app);
     for (uint32_t i = 0; i < tokens_count(tokens); i++)
         if (app_is_main_token(app, tokens_at(tokens, i)) &&
             tokens_at(tokens, i)->made_ms >= newest_ms) {
             newest_ms = tokens_at(tokens, i)->made_ms;
             app->kept = token_id(tokens_at(tokens, i));
         }
-    if (!app->kept)
-        return edge_call_fault(call, PROBLEM_CONFLICT, "the application has no token");
-    return app_run(call, app_revoke, false);
+    return app->kept ? app_revoke(flow, result)
+                     : app_fail(app, PROBLEM_CONFLICT, "the application has no token");
+}
+
+enum edge_verdict edge_app_rotate(struct edge_call *call)
+{
+    bool finishes;
+
+    if (!app_begin(call) || !edge_query_flag(call, "finish", &finishes) ||
+        !edge_tokens_check_first(call))
+        return VERDICT_FAULT;
+    return app_run(call, finishes ? rotate_finish : rotate_begin);
 }
 
 /* --- adding */
 
-/* Creates the next namespace. One that has settings keeps them. */
+/* An interrupted attempt may have left a token. The new one is shown even if revoking that fails.
+ */
+static bool add_finished(struct flow *flow, const struct result *result)
+{
+    (void)app_done(flow, result);
+    return app_revoke(flow, result);
+}
+
+static bool add_finish(struct flow *flow, const struct result *result)
+{
+    (void)result;
+    return app_store((struct app_flow *)flow, APP_READY, add_finished);
+}
+
+/* Creates the next namespace. One that has settings keeps them, except for its bucket mark. The
+ * record is stored first, unless the cluster needs a strong namespace before it can have one. */
 static bool add_space(struct flow *flow, const struct result *result)
 {
     static const unsigned spaces[] = {SPACE_BUCKET, SPACE_FIRST_DATABASE, SPACE_KEYS};
@@ -229,8 +270,18 @@ static bool add_space(struct flow *flow, const struct result *result)
 
     if (result->status != STATUS_OK && result->status != STATUS_PRECONDITION)
         return false;
+    if (result->status == STATUS_PRECONDITION &&
+        edge_bucket_mark(app->edge, flow->op.ns) != flow->op.space.settings.bucket) {
+        op.space =
+            (struct op_space){.settings.bucket = flow->op.space.settings.bucket, .is_patch = true};
+        op.condition = CONDITION_EXISTS;
+        op.ns = flow->op.ns;
+        return app_next(app, add_space, &op);
+    }
+    if (!app->written[0] && (app->at > 0 || edge_is_strong(app->edge, slice_text(APPS_NAMESPACE))))
+        return app_store(app, APP_ADDING, add_space);
     if (app->at == sizeof spaces / sizeof *spaces)
-        return app_make_token(flow, result);
+        return app_make_token(app, app_token_made);
     if (spaces[app->at] == SPACE_FIRST_DATABASE) {
         op.space.settings.placement = PLACEMENT_PREFERRED;
         op.space.has_history_bytes = op.space.history_ms > 0;
@@ -240,6 +291,28 @@ static bool add_space(struct flow *flow, const struct result *result)
     op.space.settings.bucket = spaces[app->at] == SPACE_BUCKET ? BUCKET_YES : BUCKET_NO;
     op.ns = app_space(app, spaces[app->at++]);
     return app_next(app, add_space, &op);
+}
+
+/* A new application must not inherit anything. Its generation ends the tokens for its names that
+ * this peer does not know. */
+static bool add_check_unused(struct app_flow *app)
+{
+    const struct tokens *tokens = app->edge->config.tokens;
+
+    if (app_find_service(app))
+        return app_refuse_existing(app, "the service ", label_slice(&app->name),
+                                   " has instances or routes");
+    for (uint32_t i = 0; i < tokens_count(tokens); i++) {
+        const struct token *token = tokens_at(tokens, i);
+
+        if (token_is_live(token, app->edge->wall_ms) &&
+            token->generation >= app->record.generation &&
+            slice_equal(token_owner(token), label_slice(&app->name)))
+            return app_refuse_existing(app, "the token ", slice_of(token->name, token->name_size),
+                                       " was made for data with this name");
+    }
+    app->record.generation++;
+    return app_keys_visit(app, add_space);
 }
 
 static bool add_checked(struct flow *flow, const struct result *result)
@@ -258,17 +331,37 @@ static bool add_checked(struct flow *flow, const struct result *result)
             return app_fail(app, PROBLEM_CONFLICT, "the namespace ", name,
                             " exists and is not strong; choose another name, or wait some seconds "
                             "if it was just removed");
-        if (!app->adopts) {
-            (void)app_fail(app, PROBLEM_CONFLICT, "the namespace ", name, " exists");
-            edge_fault_hint(&app->fault, ADOPT_HINT, NULL);
-            return false;
-        }
+        if (!app->adopts)
+            return app_refuse_existing(app, "the namespace ", space->name, " exists");
     }
-    if (app->adopts || !app_find_service(app))
-        return add_space(flow, result);
-    (void)app_fail(app, PROBLEM_CONFLICT, "a service with this name has instances or routes");
-    edge_fault_hint(&app->fault, ADOPT_HINT, NULL);
-    return false;
+    return app->adopts ? add_space(flow, result) : add_check_unused(app);
+}
+
+static bool add_begin(struct flow *flow, const struct result *result)
+{
+    struct app_flow *app = (struct app_flow *)flow;
+    const struct app_record *record = &app->record;
+
+    (void)result;
+    if (record->is_stored
+            ? record->state != APP_ADDING || !app->adopts
+            : record->state == APP_READY &&
+                  app_has_tokens(app->edge->config.tokens, label_slice(&app->name), false))
+        return app_refuse_state(app);
+    return app_next(app, add_checked,
+                    &(struct op){.kind = OP_SPACE_LIST, .space.with_sizes = true});
+}
+
+/* A restore has brought the namespaces, and may bring the tokens. */
+static bool add_restored(struct flow *flow, const struct result *result)
+{
+    struct app_flow *app = (struct app_flow *)flow;
+
+    (void)result;
+    if (app->record.is_stored)
+        return app_refuse_state(app);
+    app->record.created_ms = app->restored_ms;
+    return app_store(app, APP_READY, app_done);
 }
 
 enum edge_verdict edge_app_add(struct edge_call *call)
@@ -277,7 +370,7 @@ enum edge_verdict edge_app_add(struct edge_call *call)
                                         slice_equal(call->parts[0], slice_text(SITE_BUCKET))))
         return edge_call_fault(call, PROBLEM_CONFLICT,
                                "the cluster uses a namespace with this name; choose another one");
-    return app_begin(call, false) && edge_tokens_check_first(call) ? VERDICT_OP : VERDICT_FAULT;
+    return app_begin(call) ? VERDICT_OP : VERDICT_FAULT;
 }
 
 enum edge_verdict edge_app_add_body(struct edge_call *call, struct slice body)
@@ -290,9 +383,13 @@ enum edge_verdict edge_app_add_body(struct edge_call *call, struct slice body)
 
     if (!json)
         return VERDICT_FAULT;
+    if (json_object_size(json) == 1 &&
+        date_read_rfc3339(edge_json_slice(json_object_get(json, "created")), &app->restored_ms))
+        return app_run(call, add_restored);
     if (edge_json_unknown(json, "history quota_bytes adopt") || (adopt && !json_is_boolean(adopt)))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "the body may have `history`, `quota_bytes` and `adopt`");
+        return edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "the body may have `history`, `quota_bytes` and `adopt`, or only the time `created`");
     call->op->space =
         (struct op_space){.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG},
                           .has_history = true,
@@ -302,7 +399,7 @@ enum edge_verdict edge_app_add_body(struct edge_call *call, struct slice body)
         return VERDICT_FAULT;
     app->space = call->op->space;
     app->adopts = json_is_true(adopt);
-    return app_run(call, add_checked, true);
+    return edge_tokens_check_first(call) ? app_run(call, add_begin) : VERDICT_FAULT;
 }
 
 /* --- removing */
@@ -366,7 +463,7 @@ static bool remove_erase(struct flow *flow, const struct result *result)
 }
 
 /* Begins with the next namespace by discarding its history. */
-static bool remove_space(struct flow *flow, const struct result *result)
+static bool remove_held(struct flow *flow, const struct result *result)
 {
     struct app_flow *app = (struct app_flow *)flow;
 
@@ -378,8 +475,14 @@ static bool remove_space(struct flow *flow, const struct result *result)
                             &(struct op){.kind = OP_SPACE_PUT,
                                          .ns = label_slice(&app->ns),
                                          .space = {.is_patch = true, .has_history = true}});
-    app->is_done = true;
-    return false;
+    return app_store(app, APP_REMOVED, app_done);
+}
+
+/* After another request has finished the removal, the namespaces may be a new application's. */
+static bool remove_space(struct flow *flow, const struct result *result)
+{
+    (void)result;
+    return app_hold((struct app_flow *)flow, remove_held);
 }
 
 static flow_step remove_index;
@@ -460,11 +563,40 @@ static bool remove_services(struct flow *flow, const struct result *result)
                                  .home = found->home}});
 }
 
+/* A full list of tokens must not prevent a removal. It has no space for a successor either. */
+static bool remove_generation_ended(struct flow *flow, const struct result *result)
+{
+    return (result->status == STATUS_OK || result->status == STATUS_FULL) &&
+           app_hold((struct app_flow *)flow, remove_services);
+}
+
+/* Ends the tokens that only a peer that is down or cut off knows. */
+static bool remove_generation(struct flow *flow, const struct result *result)
+{
+    struct app_flow *app = (struct app_flow *)flow;
+
+    return tokens_generation(app->edge->config.tokens, label_slice(&app->name)) <
+                   app->record.generation
+               ? app_make_token(app, remove_generation_ended)
+               : remove_generation_ended(flow, result);
+}
+
+static bool remove_begin(struct flow *flow, const struct result *result)
+{
+    struct app_flow *app = (struct app_flow *)flow;
+
+    (void)result;
+    if (app->record.state == APP_REMOVED)
+        return app_refuse_state(app);
+    app->record.generation += app->record.state != APP_REMOVING;
+    return app_store(app, APP_REMOVING, app_revoke);
+}
+
 enum edge_verdict edge_app_remove(struct edge_call *call)
 {
     struct slice confirm = SLICE_NONE;
 
-    if (!app_begin(call, true))
+    if (!app_begin(call))
         return VERDICT_FAULT;
     (void)edge_query_get(call, "confirm", &confirm);
     if (!slice_equal(confirm, call->parts[0]))
@@ -472,7 +604,7 @@ enum edge_verdict edge_app_remove(struct edge_call *call)
                                "this deletes all data of the application; repeat its name in the "
                                "parameter `confirm`");
     call->slot->is_patient = true;
-    return app_run(call, app_revoke, false);
+    return app_run(call, remove_begin);
 }
 
 /* --- responses */
@@ -483,12 +615,10 @@ void edge_app_changed(struct edge_answer *answer, const struct result *result)
 
     if (app->has_fault)
         edge_answer_fault(answer, &app->fault, NULL);
-    else if (app->is_done && result->kind == OP_TOKENS && result->tokens.secret.size > 0)
+    else if (app->is_done && app->environment)
         edge_json_reply(answer, 201, result,
                         EDGE_JSON({"name", edge_json_label(&app->name)},
-                                  {"environment", edge_app_environment(answer->edge, app->address,
-                                                                       result->tokens.items,
-                                                                       result->tokens.secret)}));
+                                  {"environment", json_incref(app->environment)}));
     else if (app->is_done)
         edge_answer_no_content(answer, NULL);
     else if (result->kind == OP_TOKENS)

@@ -3,7 +3,7 @@
 
 #include "ca_bundle.h"
 #include "catalog.h"
-#include "edge_admin.h"
+#include "edge_apps.h"
 
 static json_t *apps_tokens(const struct edge *edge, struct slice name)
 {
@@ -14,21 +14,6 @@ static json_t *apps_tokens(const struct edge *edge, struct slice name)
         if (!tokens_at(tokens, i)->is_revoked && slice_equal(token_app(tokens_at(tokens, i)), name))
             edge_json_add(list, edge_token_json(tokens_at(tokens, i)));
     return list;
-}
-
-/* An interrupted removal leaves revoked tokens and the keys. A restore may bring only namespaces.
- */
-bool edge_app_exists(const struct edge *edge, struct slice name)
-{
-    struct label keys = app_namespace(name, APP_KEYS), first = app_database(name, SLICE_NONE, 0);
-    bool has_keys = edge_is_strong(edge, label_slice(&keys));
-    const struct tokens *tokens = edge->config.tokens;
-
-    for (uint32_t i = 0; tokens && i < tokens_count(tokens); i++)
-        if (slice_equal(token_app(tokens_at(tokens, i)), name) &&
-            (has_keys || !tokens_at(tokens, i)->is_revoked))
-            return true;
-    return has_keys && edge_is_strong(edge, label_slice(&first));
 }
 
 /* --- the environment */
@@ -106,11 +91,48 @@ json_t *edge_app_environment(const struct edge *edge, const char *host, const st
 
 /* --- GET /v1/apps and /v1/apps/{name} */
 
+struct apps_listing {
+    struct flow flow;
+    json_t *records; /* owned; their texts by name */
+    bool has_sizes;
+};
+
+static void apps_close(void *state)
+{
+    json_decref(((struct apps_listing *)state)->records);
+}
+
+static bool apps_listed(struct flow *flow, const struct result *result)
+{
+    struct apps_listing *listing = (struct apps_listing *)flow;
+    char name[APP_NAME_MAX + 1];
+
+    if (result->status != STATUS_OK || flow->op.kind != OP_LIST)
+        return false;
+    array_each (const struct result_item, item, result->list.items, result->list.item_count)
+        edge_json_put(listing->records, edge_text_copy(name, sizeof name, item->key),
+                      edge_json_text(item->value.body));
+    return flow_continue(
+        flow, &(struct op){.kind = OP_SPACE_LIST, .space.with_sizes = listing->has_sizes});
+}
+
 enum edge_verdict edge_apps_list(struct edge_call *call)
 {
+    struct apps_listing *listing = edge_call_state(call, sizeof *listing);
+    int sizes = edge_query_choice(call, "sizes", "false true");
+
+    if (!listing || sizes == -2)
+        return VERDICT_FAULT;
+    listing->has_sizes = sizes != 0;
+    call->slot->close = apps_close;
     call->slot->filter = edge_call_copy(call, call->parts[0]);
-    call->op->space.with_sizes = true;
-    return VERDICT_OP;
+    listing->records = json_object();
+    listing->flow.step = apps_listed;
+    listing->flow.op = (struct op){.kind = OP_LIST,
+                                   .consistency = CONSISTENCY_QUORUM,
+                                   .ns = slice_text(APPS_NAMESPACE),
+                                   .list = {.limit = LIST_LIMIT_MAX, .with_values = true}};
+    return edge_call_flow(call, &listing->flow);
 }
 
 static json_t *apps_routes(const struct catalog *catalog, struct slice name)
@@ -128,15 +150,22 @@ static json_t *apps_routes(const struct catalog *catalog, struct slice name)
     return list;
 }
 
-static json_t *apps_json(const struct edge *edge, struct slice name, const struct result *result)
+/* Returns NULL if there is no such application. */
+static json_t *apps_json(const struct edge *edge, const json_t *records, struct slice name,
+                         const struct result *result)
 {
+    struct label key = label_make(name);
+    struct app_record record =
+        app_record_of(edge, name, edge_json_slice(json_object_get(records, key.text)));
     const struct catalog *catalog = edge->config.catalog;
     uint32_t at = catalog ? catalog_first(catalog, name) : 0;
     struct service_load load =
         catalog ? catalog_load_of(catalog, name, &at) : (struct service_load){0};
-    json_t *spaces = json_array();
+    json_t *spaces = record.state == APP_REMOVED ? NULL : json_array();
     uint64_t keys = 0, bytes = 0;
 
+    if (!spaces)
+        return NULL;
     array_each (const struct result_space, space, result->spaces.items, result->spaces.count) {
         if (!slice_equal(app_of(space->name), name))
             continue;
@@ -144,22 +173,29 @@ static json_t *apps_json(const struct edge *edge, struct slice name, const struc
         keys += space->keys;
         bytes += space->bytes;
     }
-    return EDGE_JSON({"name", edge_json_text(name)}, {"keys", edge_json_number(keys)},
-                     {"bytes", edge_json_number(bytes)}, {"namespaces", spaces},
-                     {"tokens", apps_tokens(edge, name)}, {"routes", apps_routes(catalog, name)},
-                     {"instances", json_integer(load.instances)},
-                     {"healthy", json_integer(load.healthy)},
-                     {"truncated", json_boolean(result->spaces.is_partial)});
+    return EDGE_JSON(
+        {"name", edge_json_text(name)}, {"state", json_string(app_state_text(record.state))},
+        {"created", edge_json_time(record.created_ms)}, {"keys", edge_json_number(keys)},
+        {"bytes", edge_json_number(bytes)}, {"namespaces", spaces},
+        {"tokens", apps_tokens(edge, name)}, {"routes", apps_routes(catalog, name)},
+        {"instances", json_integer(load.instances)}, {"healthy", json_integer(load.healthy)},
+        {"truncated", json_boolean(result->spaces.is_partial)});
 }
 
-/* Returns the smallest name after `last` that a token or a namespace suggests, or none. */
-static struct slice apps_next(const struct edge *edge, const struct result *result,
+/* Returns the smallest name after `last` that a record, a token or a namespace has, or none. */
+static struct slice apps_next(const struct edge *edge, json_t *records, const struct result *result,
                               struct slice last)
 {
     const struct tokens *tokens = edge->config.tokens;
     uint32_t spaces = result->spaces.count, count = spaces + (tokens ? tokens_count(tokens) : 0);
     struct slice best = SLICE_NONE;
+    const char *key;
+    json_t *record;
 
+    json_object_foreach (records, key, record)
+        if (slice_compare(slice_text(key), last) > 0 &&
+            (best.size == 0 || slice_compare(slice_text(key), best) < 0))
+            best = slice_text(key);
     for (uint32_t i = 0; i < count; i++) {
         struct slice name = i < spaces ? app_of(result->spaces.items[i].name)
                                        : token_app(tokens_at(tokens, i - spaces));
@@ -172,22 +208,21 @@ static struct slice apps_next(const struct edge *edge, const struct result *resu
 
 void edge_apps_reply(struct edge_answer *answer, const struct result *result)
 {
+    json_t *records = ((struct apps_listing *)answer->slot->route_data)->records, *list, *app;
     struct slice name = answer->slot->filter;
-    json_t *list;
 
-    if (name.size > 0 && !(app_is_name(name) && edge_app_exists(answer->edge, name))) {
-        edge_answer_problem(answer, NULL, PROBLEM_NOT_FOUND,
-                            "there is no application with this name",
-                            "`gossamer app list` shows the applications");
-        return;
-    }
     if (name.size > 0) {
-        edge_json_reply(answer, 200, result, apps_json(answer->edge, name, result));
+        if (app_is_name(name) && (app = apps_json(answer->edge, records, name, result)))
+            edge_json_reply(answer, 200, result, app);
+        else
+            edge_answer_problem(answer, NULL, PROBLEM_NOT_FOUND,
+                                "there is no application with this name",
+                                "`gossamer app list` shows the applications");
         return;
     }
     list = json_array();
-    while ((name = apps_next(answer->edge, result, name)).size > 0)
-        if (edge_app_exists(answer->edge, name))
-            edge_json_add(list, apps_json(answer->edge, name, result));
+    while ((name = apps_next(answer->edge, records, result, name)).size > 0)
+        if ((app = apps_json(answer->edge, records, name, result)))
+            edge_json_add(list, app);
     edge_json_reply(answer, 200, result, EDGE_JSON({"apps", list}));
 }

@@ -96,6 +96,8 @@ static json_t *key_json(const struct edge_answer *answer, struct slice id, struc
     json_auto_t *key = json_loadb((const char *)stored.data, stored.size, 0, NULL);
     json_t *bucket = json_object_get(key, "bucket"), *buckets = json_object_get(key, "buckets");
 
+    if (json_object_get(key, "created_ms")) /* the removal of an application has changed it */
+        created_ms = (uint64_t)json_integer_value(json_object_get(key, "created_ms"));
     return json_pack("{s:o, s:O?, s:O?, s:o?, s:b, s:O?, s:o, s:O*}", "access_key_id",
                      edge_json_text(id), "name", json_object_get(key, "name"), "bucket", bucket,
                      "buckets", buckets ? json_incref(buckets) : json_pack("[O]", bucket),

@@ -215,11 +215,11 @@ bool edge_space_field(struct edge_call *call, const char *name, const json_t *va
     edge_text_copy(text, sizeof text, slice_text(name));
     if (!space_mark(&call->op->space, name)) {
         (void)edge_call_fault(call, PROBLEM_UNKNOWN_PARAMETER, "unknown field \"", text, "\"");
-        edge_fault_hint(
-            call->fault,
-            "the valid settings are replicas, consistency, conflict, placement, ttl, balance, "
-            "sloppy, quota_bytes, eviction, history, history_bytes, bucket",
-            NULL);
+        edge_fault_hint(call->fault,
+                        "the valid settings are replicas, consistency, conflict, placement, "
+                        "bucket, ttl, balance, "
+                        "sloppy, quota_bytes, eviction, history, history_bytes",
+                        NULL);
         return false;
     }
     if (json_is_null(value) && strcmp(name, "bucket") == 0)

@@ -169,7 +169,7 @@ static const struct edge_route EDGE_ROUTES[] = {
      OP_KEYS, edge_keys, NULL, NULL, edge_keys_reply, "Start encrypting with a cluster key", NULL},
     {"/v1/cluster/keys/{id}", EDGE_DELETE, SCOPE_ADMIN, false, 0, "force", "", OP_KEYS, edge_keys,
      NULL, NULL, edge_keys_reply, "Remove a cluster key", NULL},
-    {"/v1/apps", GET_HEAD, SCOPE_ADMIN, false, 0, "", "", OP_SPACE_LIST, edge_apps_list, NULL,
+    {"/v1/apps", GET_HEAD, SCOPE_ADMIN, false, 0, "sizes", "", OP_SPACE_LIST, edge_apps_list, NULL,
      edge_space_refuse, edge_apps_reply, "List the applications", "200 /v1/apps"},
     {"/v1/apps/{name}", GET_HEAD, SCOPE_ADMIN, false, 0, "", "", OP_SPACE_LIST, edge_apps_list,
      NULL, edge_space_refuse, edge_apps_reply, "Show the usage and the tokens of an application",
