@@ -3,6 +3,8 @@
  * each other; a client sees only what is committed, or a crash could take back what it read. */
 #include "node_core_impl.h"
 
+#include "txn.h"
+
 enum status node_row_get(struct node *node, struct slice row_key, bool is_merge,
                          struct slice *object)
 {
@@ -190,8 +192,7 @@ static void write_rows(const struct node_write *write, const struct node_task *t
                                  .key = row_key,
                                  .value = blob_slice(write->record),
                                  .blob = write->record};
-    /* The collector of files purges their chunks all the time. A user's purge ends with the file.
-     */
+    /* Chunks of files are purged all the time. A user's purge also reaches the file's own row. */
     rows[0].is_purge =
         crdt_object_is_purged(object) && !slice_has_prefix(task->op.key, slice_text(FILE_RESERVED));
     write_reserve(task, object, &rows[0]);
