@@ -60,7 +60,7 @@ static struct host_request *host_request_new(struct host_conn *conn, uint32_t sl
     request->ticket =
         ++http->ticket_serial * HOST_TICKETS_MAX + pool_index(&http->requests, request);
     request->slot = slot;
-    request->may_wait = op_may_wait(op);
+    request->may_wait = op_may_wait(op) || op->kind == OP_SUBSCRIBE;
     request->conn = conn;
     list_push_back(&conn->requests, &request->in_requests);
     return request;
