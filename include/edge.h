@@ -134,6 +134,10 @@ typedef enum bucket_mark edge_bucket_of(void *context, struct slice ns);
 /* Returns the quota of a namespace in bytes, or 0 if it has none. */
 typedef uint64_t edge_quota_of(void *context, struct slice ns);
 
+/* Returns why an instance may not be registered at the peer `home`, or NULL if it may. */
+struct service;
+typedef const char *edge_port_conflict(void *context, const struct service *service, uint64_t home);
+
 /* Visits the problems that only the driver knows. `next` says what to do about one. */
 typedef void edge_warn_visit(void *context, const char *code, const char *next, const char *text);
 typedef void edge_warnings_of(void *driver, edge_warn_visit *visit, void *context);
@@ -207,6 +211,7 @@ struct edge_config {
     edge_is_joined *isolated;    /* no majority of the peers is reachable; NULL: never */
     edge_member_at *member;      /* NULL: no members are known */
     edge_warnings_of *warnings;  /* NULL: there are none */
+    edge_port_conflict *ports;   /* NULL: no port is taken */
     edge_memory_of *memory;      /* NULL: unknown */
     edge_closed *closed;         /* NULL: requests cannot affect other connections */
     edge_disconnect *disconnect; /* may be NULL */

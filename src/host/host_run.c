@@ -134,6 +134,7 @@ static int host_start_rooms(struct host *host, struct host_sockets *sockets, con
     config.configure = host_reload;
     config.audit = host_audit;
     config.warnings = host_warnings;
+    config.ports = host_ports_conflict;
     config.shared_notify = host->shared_notify = host_shared_map();
     host->edge = edge_new(&config);
     host->udp = host_udp_open(host, sockets->udp, sockets->mesh_count);

@@ -292,12 +292,14 @@ const char *host_ports_refusal(struct host_ports *ports, struct slice service,
                        "cannot be used until the host name of another service has been resolved");
 }
 
-const char *host_ports_conflict(struct host_ports *ports, const struct service *service,
-                                uint64_t home)
+const char *host_ports_conflict(void *context, const struct service *service, uint64_t home)
 {
+    struct host_ports *ports = ((struct host *)context)->ports;
     const struct catalog *catalog = node_catalog(ports->host->node);
     struct address to;
 
+    if (!ports_is_app(ports, service->name))
+        return NULL;
     if (ports_parse(service->address, &to)) {
         to = ports_machine(ports, to, home);
         to.port = service->port;

@@ -15,9 +15,8 @@ void host_ports_close(struct host_ports *ports);
 const char *host_ports_refusal(struct host_ports *ports, struct slice service,
                                const struct address *to);
 /* host_ports_conflict returns the same for the address of an instance that is about to be
- * registered at the peer `home`. */
-const char *host_ports_conflict(struct host_ports *ports, const struct service *service,
-                                uint64_t home);
+ * registered. Its context is the struct host. */
+edge_port_conflict host_ports_conflict;
 /* host_ports_version changes whenever host_ports_refusal may give another result. */
 uint64_t host_ports_version(const struct host_ports *ports);
 

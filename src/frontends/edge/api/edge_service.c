@@ -186,7 +186,7 @@ enum edge_verdict edge_service_body(struct edge_call *call, struct slice body)
     if (!buffer_append(echo, said.record, said.size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     call->op->service.record = slice_of(echo->data, echo->size);
-    return VERDICT_OP;
+    return edge_call_has_port(call) ? VERDICT_OP : VERDICT_FAULT;
 }
 
 /* Returns true if this peer has removed its own instance of the same service and id, so that a

@@ -45,7 +45,7 @@ static bool edit_is_allowed(struct edge_call *call)
     if (edit_takes_check(call, &service))
         return edge_refuse(call->fault, PROBLEM_CONFLICT,
                            "another service at this peer has a check with this id");
-    return edge_may_use_service(call, service.name) &&
+    return edge_may_use_service(call, service.name) && edge_call_has_port(call) &&
            (!old || edge_sees_service(call->slot, old->service.name) ||
             edge_refuse(call->fault, PROBLEM_CONFLICT, SERVICE_ID_TAKEN));
 }

@@ -175,6 +175,9 @@ struct slice edge_call_copy(struct edge_call *call, struct slice bytes);
 void *edge_call_state(struct edge_call *call, size_t size);
 /* edge_call_home has the op mean an instance of the peer with this id8. */
 void edge_call_home(struct edge_call *call, uint64_t id8);
+/* edge_call_has_port checks that the op registers no foreign port for an application. False:
+ * call->fault. */
+bool edge_call_has_port(struct edge_call *call);
 /* edge_instance_has_moved returns true if `live`, at another peer, is the same server as the
  * instance `removed`: both registered the same port and the same address, which is not loopback. */
 struct catalog_instance;

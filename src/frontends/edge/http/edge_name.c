@@ -37,6 +37,19 @@ void edge_call_home(struct edge_call *call, uint64_t id8)
     call->op->service.peer = edge_call_copy(call, slice_of(home, sizeof home));
 }
 
+bool edge_call_has_port(struct edge_call *call)
+{
+    const struct edge_config *config = &call->edge->config;
+    const struct op_service *write = &call->op->service;
+    struct service service;
+    const char *reason =
+        config->ports && write->step == SERVICE_PUT && service_read(write->record, &service)
+            ? config->ports(config->context, &service, write->home ? write->home : config->id8)
+            : NULL;
+
+    return !reason || edge_refuse(call->fault, PROBLEM_CONFLICT, "the instance ", reason);
+}
+
 bool edge_instance_has_moved(const struct catalog_instance *removed,
                              const struct catalog_instance *live)
 {
