@@ -140,8 +140,7 @@ void redis_call_make(struct redis_call *call)
         hash_expire(call, command && command->writes);
     call->value->was_absent |= call->value->type == REDIS_NONE;
     if (!command)
-        reply_error(call,
-                    "ERR the peer that stores this key does not support the command: upgrade it");
+        reply_error(call, "ERR unknown command");
     else if (call->count <= command->key || !redis_arity_fits(command->arity, call->count))
         reply_error(call, "ERR wrong number of arguments");
     else if (command->writes && call->edit->events)
