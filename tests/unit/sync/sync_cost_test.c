@@ -103,13 +103,13 @@ static void cost_list(struct cost_peer *peer, const struct sync_output *ask)
     static uint8_t keys[256][STORE_KEY_SIZE_MAX];
     uint32_t count = 0;
 
-    assert_int_equal(ask->after.size, 0);
     for (uint32_t i = cost_place((uint64_t)ask->partition << 50);
          i < COST_ROWS && cost.prefixes[i] >> 50 == ask->partition; i++) {
-        if (!peer->states[i])
-            continue;
         assert_true(count < 256);
         rows[count].key = cost_key(i, keys[count]);
+        if (!peer->states[i] || slice_compare(rows[count].key, ask->after) <= 0 ||
+            (ask->until.size > 0 && slice_compare(rows[count].key, ask->until) > 0))
+            continue;
         rows[count++].fingerprint = cost_fingerprint(i, peer->states[i]);
     }
     sync_listed(peer->sync, 1, ask->token, &(struct sync_page){STATUS_OK, rows, count, true});
@@ -268,7 +268,7 @@ TEST(test_one)
 {
     for (uint64_t seed = 1; seed <= 20; seed++) {
         cost_of(1, seed);
-        assert_true(cost.messages <= 8);
+        assert_true(cost.messages <= 9);
         assert_true(cost.bytes <= 2000);
     }
 }

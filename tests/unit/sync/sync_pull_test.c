@@ -101,7 +101,7 @@ TEST(test_forged_answers_are_dropped)
     mesh.watched = &leaves;
     mesh_pull(&mesh, 0, 1);
     mesh_run(&mesh);
-    assert_int_equal(leaves, 2); /* a mask, and more keys than are given at once */
+    assert_int_equal(leaves, 3); /* no location, a mask, and more keys than are given at once */
     assert_int_equal(mesh.peers[0].last.status, STATUS_OK);
     assert_int_equal(mesh.peers[0].last.rows, 300);
     assert_true(store_covers(&mesh.peers[0].store, &mesh.peers[1].store));
@@ -127,7 +127,8 @@ static void mesh_count(struct mesh *mesh, unsigned from, unsigned to, const stru
     counts->fingerprints_size += message->ae_leaf_get.fingerprints.size;
 }
 
-/* Many rows, or many partitions: only rows of sub-ranges that differ are spelled. */
+/* With many rows or partitions, only the sub-ranges that differ are listed. Two rows differ in each
+ * partition, because a single one would be located by its digest. */
 TEST(test_sub_ranges_spare_rows)
 {
     static const uint32_t wide[] = {1, 1, SYNC_WHOLE_MAX, SYNC_WHOLE_MAX + 1};
@@ -141,14 +142,14 @@ TEST(test_sub_ranges_spare_rows)
         for (uint32_t p = 0; p < wide[i]; p++) {
             for (uint32_t k = 0; k < rows[i]; k++) {
                 mesh_put_number(&mesh.peers[0], p, p * 1000 + k, 1);
-                mesh_put_number(&mesh.peers[1], p, p * 1000 + k, k == 5 ? 3 : 1);
+                mesh_put_number(&mesh.peers[1], p, p * 1000 + k, k == 5 || k == 6 ? 3 : 1);
             }
         }
         mesh.watch = mesh_count;
         mesh.watched = &counts;
         mesh_pull(&mesh, 0, 1);
         mesh_run(&mesh);
-        assert_int_equal(mesh.peers[0].last.rows, wide[i]);
+        assert_int_equal(mesh.peers[0].last.rows, 2 * wide[i]);
         assert_int_equal(mesh.peers[0].pulled[1], MESH_PARTITIONS);
         assert_true(store_covers(&mesh.peers[0].store, &mesh.peers[1].store));
         assert_int_equal(counts.sums, i % 2 ? wide[i] : 0);
