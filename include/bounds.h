@@ -47,14 +47,15 @@
 #define PARTITION_BITS_MAX 16
 #define PARTITION_BITS_DEFAULT 14 /* largest/mean load 1.02 at 10 peers */
 
-#define NAMESPACES_MAX 5000    /* with settings of their own: 4,096 buckets, and databases */
-#define QUOTAS_MAX 256         /* namespaces with a quota; each has a counter for every partition */
+#define NAMESPACES_MAX 5000 /* with settings of their own: 4,096 buckets, and databases */
+#define QUOTAS_MAX 256      /* namespaces with a quota; each has a counter for every partition */
 #define NAMESPACES_GONE_MAX 1024      /* whose settings were deleted: so many are remembered */
 #define NAMESPACE_RECORD_SIZE_MAX 128 /* bytes of one record of settings */
 
 /* --- API tokens: every peer has all of them, in memory and in each comparison of tables */
-#define TOKENS_MAX 1024        /* revoked ones too: 8 KiB of a TABLE */
-#define TOKEN_NAME_MAX 64      /* bytes */
+#define TOKENS_MAX 1024                       /* revoked ones too: 8 KiB of a TABLE */
+#define TOKEN_NAME_MAX 64                     /* bytes */
+#define BACKUP_DAILY_AT_MS UINT64_C(10800000) /* after midnight in UTC */
 #define BACKUP_RECORD_MAX 8192 /* bytes; a plan may have the session token of an S3 user */
 #define APP_NAME_MAX 40        /* bytes; the names of its namespaces add a suffix */
 #define TOKEN_PREFIX_MAX 192   /* bytes; a namespace and a good part of a key */

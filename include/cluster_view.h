@@ -167,9 +167,11 @@ struct result_cluster {
     struct label away[CLUSTER_AWAY_MAX];
     uint32_t full_count; /* peers whose disks take no new values, and the first of them */
     struct label full[CLUSTER_AWAY_MAX];
-    struct label lost_rows;  /* a peer with SELF_LOST_ROWS, or empty */
-    uint64_t backup_ms;      /* the time of the newest verified backup; 0: none is known */
-    uint64_t backup_plan_ms; /* when the plan for daily backups last changed */
+    struct label lost_rows;      /* a peer with SELF_LOST_ROWS, or empty */
+    uint64_t backup_ms;          /* the time of the newest verified backup; 0: none is known */
+    uint64_t backup_plan_ms;     /* when the plan for daily backups last changed */
+    struct slice backup_attempt; /* the record BACKUP_ATTEMPT */
+    uint64_t backup_attempt_ms;  /* when it was written */
     bool has_backup_plan;
     uint32_t others_draining; /* peers */
     uint64_t last_loss_ms;    /* when acknowledged writes may last have been lost; 0: never */

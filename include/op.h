@@ -44,9 +44,9 @@ enum op_kind {
     OP_ERASE = 32,   /* starts a job that deletes keys of `ns` (erase, jobs) */
     OP_SCAN = 21,    /* reads the encoded rows of a partition or of `key` (scan, scan) */
     OP_RESTORE = 22, /* merges archived rows at a write quorum (restore, restore) */
-    /* Locks strong namespaces against all other clients (nslock, lock). UNSUPPORTED: a peer is
-     * older. NO_ORDER: the cluster has cells. With `lock`, it unlocks them, and succeeds only if
-     * the lock has held. The lock also ends when no request has carried its id for a second. */
+    /* Locks strong namespaces against all other clients (nslock, lock). NO_ORDER: the cluster has
+     * cells. With `lock`, it unlocks them, and succeeds only if the lock has held. The lock also
+     * ends when no request has carried its id for a second. */
     OP_NSLOCK = 46,
     /* Runs a query (sql, sql). A large result comes in several parts, each after EVENT_TAKEN. */
     OP_SQL = 47,
@@ -57,8 +57,8 @@ enum op_kind {
      * After a failure, a repeat continues it. `is_unchanged`: there was nothing to remove. */
     OP_PURGE = 50,
     /* Makes all strong namespaces retain versions for a backup, for two minutes at a time. The
-     * result's `revision` is the time to read. FOREIGN: a peer is older. UNSUPPORTED: the cluster
-     * has cells. FULL: too many backups run. NO_HISTORY: it has ended. (snapshot, -) */
+     * result's `revision` is the time to read. UNSUPPORTED: the cluster has cells. FULL: too many
+     * backups run. NO_HISTORY: it has ended. (snapshot, -) */
     OP_SNAPSHOT = 51,
     /* Gives `key`, or the keys of `ns` with a prefix, the values that they had at the time `at`
      * (rollback, jobs). The latter is a job, unless it is a dry run. CONFLICT: this peer runs
@@ -107,8 +107,8 @@ enum op_kind {
     OP_PAUSE = 45,
     /* Updates the state of a hash function on a worker thread. (digest, digest) */
     OP_DIGEST = 53,
-    /* Returns the records about backups, after it has replaced one if `is_write`. FOREIGN: a peer
-     * is older. (backups, backups) */
+    /* Returns the records about backups, after it has replaced one if `is_write`. (backups,
+       backups) */
     OP_BACKUPS = 54,
 };
 #define OP_KINDS (OP_BACKUPS + 1)
@@ -594,7 +594,6 @@ struct op_backups {
     uint64_t taken_ms; /* BACKUP_VERIFIED: the time of the backup; an older one changes nothing */
     enum backup_record record;
     bool is_write;
-    bool is_agent; /* the client is a backup agent that polls */
 };
 
 /* A request. Its slices live as long as the event that carries it. The node copies those that it

@@ -397,8 +397,10 @@ int cli_reply_json(const struct cli_reply *reply, json_t **json);
 int cli_ask_json(const struct cli *cli, const struct cli_request *request, json_t **json,
                  struct cli_reply *reply);
 int cli_get_json(const struct cli *cli, const char *path, json_t **json, struct cli_reply *reply);
-/* cli_get_cluster is cli_get_json for /v1/cluster, with key counts that are up to date. */
-int cli_get_cluster(const struct cli *cli, json_t **json, struct cli_reply *reply);
+/* cli_get_cluster is cli_get_json for /v1/cluster, with key counts that are up to date. If
+ * `is_thorough`, the warnings also cover quotas and jobs. */
+int cli_get_cluster(const struct cli *cli, bool is_thorough, json_t **json,
+                    struct cli_reply *reply);
 /* Prints a line for each job in progress, with the time that remains. */
 void cli_jobs_summary(const struct cli *cli);
 

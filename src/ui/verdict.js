@@ -73,6 +73,8 @@ export function sentence({ cluster, peers, groups }) {
       "Your data is on one machine.",
       "Add two more peers to give every key three replicas.",
     ];
+  if (cluster.warnings?.some(({ code }) => code.startsWith("backup-")))
+    return ["warn", "Your backups are not working.", "Replicas protect only against the loss of machines."];
   const full = cluster.warnings?.some(({ code }) => code === "disk-full") ? " or one on a full disk" : "";
   if (count("fewer"))
     return [

@@ -65,9 +65,11 @@ CHECK_STEPS += backends
 backends: $(TESTED_PROGRAMS) ## the proxy with HTTPS and HTTP/2 instances
 	@BUILD=$(TESTED) python3 -B tests/clients/backends.py
 
-CHECK_STEPS += apply placement proxy-cache
+CHECK_STEPS += apply placement proxy-cache status
 
-.PHONY: apply placement proxy-cache
+.PHONY: apply placement proxy-cache status
+status: $(TESTED_PROGRAMS) ## the warnings of `gossamer status` and `doctor`, with one peer
+	@BUILD=$(TESTED) python3 -B tests/clients/status.py
 apply: $(TESTED_PROGRAMS) ## `gossamer apply`, with one peer
 	@BUILD=$(TESTED) python3 -B tests/clients/apply.py
 placement: $(TESTED_PROGRAMS) ## moves and backups of `together` namespaces, with one peer

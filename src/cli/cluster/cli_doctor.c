@@ -102,15 +102,8 @@ static void doctor_keys(const struct doctor *doctor, const json_t *cluster)
 
 static void doctor_upkeep(const struct doctor *doctor, const json_t *cluster)
 {
-    bool has_plan = cli_is_true(json_object_get(cluster, "backup"), "daily");
-    json_auto_t *backups = has_plan ? cli_get_quietly(doctor->cli, "/v1/backups") : NULL;
     json_auto_t *self = cli_get_quietly(doctor->cli, "/v1/self");
-    const json_t *attempt = json_object_get(backups, "attempt");
 
-    if (cli_has_text(attempt, "state", "failed"))
-        doctor_find(doctor, "warning", "remove the cause, and run `gossamer backups now`",
-                    "the last backup failed on %s: %s", CLI_TEXT(attempt, "peer"),
-                    CLI_TEXT(attempt, "error"));
     if (cli_integer(cluster, "others_draining") > 0 || cli_has_text(self, "state", "draining"))
         doctor_find(doctor, "warning", "after the maintenance, run `gossamer undrain` there",
                     "a peer is drained");
@@ -120,7 +113,7 @@ static int doctor_cluster(const struct doctor *doctor)
 {
     json_auto_t *cluster = NULL;
     json_t *warning;
-    int code = cli_get_cluster(doctor->cli, &cluster, NULL);
+    int code = cli_get_cluster(doctor->cli, true, &cluster, NULL);
     size_t at;
 
     doctor_keys(doctor, cluster);

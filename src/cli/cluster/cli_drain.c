@@ -110,7 +110,7 @@ static int drain_check_peers(const struct cli *cli, char why[WHY_SIZE])
     size_t at;
 
     if (code == CLI_DONE)
-        code = cli_get_cluster(cli, &cluster, NULL);
+        code = cli_get_cluster(cli, false, &cluster, NULL);
     if (cli_integer(cluster, "recovering") > 0)
         snprintf(why, WHY_SIZE, "a peer is recovering its data");
     json_array_foreach (json_object_get(cluster, "warnings"), at, item)

@@ -78,7 +78,7 @@ static int risk_find(const struct cli *cli, struct forget_risk *risk)
 {
     json_auto_t *cluster = NULL;
     json_t *partitions;
-    int code = cli_get_cluster(cli, &cluster, NULL);
+    int code = cli_get_cluster(cli, false, &cluster, NULL);
 
     partitions = json_object_get(cluster, "partitions");
     risk->partitions = cli_integer(partitions, "total");

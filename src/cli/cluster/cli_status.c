@@ -220,17 +220,17 @@ static void status_seeds(const struct cli *cli, const json_t *json)
 
 /* A peer replies with the key counts that it fetched for the previous request, however long ago
  * that was. So the first request only refreshes them. */
-int cli_get_cluster(const struct cli *cli, json_t **json, struct cli_reply *reply)
+int cli_get_cluster(const struct cli *cli, bool is_thorough, json_t **json, struct cli_reply *reply)
 {
-    int code = cli_get_json(cli, "/v1/cluster", json, reply);
+    json_auto_t *first = NULL;
+    int code = cli_get_json(cli, "/v1/cluster", &first, NULL);
 
-    if (code != CLI_DONE || cli_integer(*json, "size") <= 1)
+    *json = NULL;
+    if (code != CLI_DONE)
         return code;
-    json_decref(*json);
-    if (reply)
-        cli_reply_close(reply);
-    nanosleep(&(struct timespec){.tv_nsec = KEY_COUNT_WAIT_NS}, NULL);
-    return cli_get_json(cli, "/v1/cluster", json, reply);
+    if (cli_integer(first, "size") > 1)
+        nanosleep(&(struct timespec){.tv_nsec = KEY_COUNT_WAIT_NS}, NULL);
+    return cli_get_json(cli, is_thorough ? "/v1/cluster?check=true" : "/v1/cluster", json, reply);
 }
 
 /* Whether some keys cannot be served, or the peer has no cluster to serve any from. */
@@ -248,7 +248,7 @@ int cli_status(struct cli *cli)
 {
     cli_reply_auto reply = {0};
     json_auto_t *json = NULL;
-    int code = cli_get_cluster(cli, &json, &reply);
+    int code = cli_get_cluster(cli, true, &json, &reply);
     bool is_short = status_is_unavailable(json);
 
     if (code == CLI_DONE && cli->is_json) {

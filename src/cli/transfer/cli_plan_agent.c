@@ -23,7 +23,6 @@
 #define STALLED_S 900         /* without any use of the CPU, after which a command is given up */
 #define HOUR_MS UINT64_C(3600000)
 #define DAY_MS (24 * HOUR_MS)
-#define DAILY_AT_MS (3 * HOUR_MS)
 #define OUTPUT_MAX 8192
 #define ERROR_MAX 1000
 
@@ -69,7 +68,8 @@ bool cli_plan_is_due(const json_t *state)
         return true;
     if (!cli_has_text(attempt, "state", "ok"))
         return age_ms > HOUR_MS;
-    return (now_ms + DAY_MS - DAILY_AT_MS) / DAY_MS > (started_ms + DAY_MS - DAILY_AT_MS) / DAY_MS;
+    return (now_ms + DAY_MS - BACKUP_DAILY_AT_MS) / DAY_MS >
+           (started_ms + DAY_MS - BACKUP_DAILY_AT_MS) / DAY_MS;
 }
 
 /* Returns how many live peers precede this one, and sets its name in `attempt`. After a failure,
@@ -246,7 +246,7 @@ int cli_plan_run(struct cli *cli)
 
     for (bool was_reached = true;; cli_sleep_ms(POLL_MS)) {
         const struct cli_request request = {
-            .method = "GET", .path = "/v1/backups?agent=true", .is_quiet = !was_reached};
+            .method = "GET", .path = "/v1/backups", .is_quiet = !was_reached};
         json_auto_t *state = NULL, *attempt = json_object();
         cli_reply_auto reply = {0};
         int code = cli_ask(cli, &request, &reply);

@@ -20,6 +20,13 @@ static struct slice backups_bytes(const struct backup_entry *entry)
     return slice_of(entry->bytes, entry->size);
 }
 
+/* Returns a copy of an entry's body, for a result. */
+static struct slice backups_body(struct node *node, const struct backup_entry *entry)
+{
+    return effects_copy(node->fx, slice_of(entry->bytes + ENTRY_HEAD,
+                                           entry->size > 0 ? entry->size - ENTRY_HEAD : 0));
+}
+
 static uint64_t backups_stamp(const struct node *node, enum backup_record record)
 {
     return bytes_load_u64(node->state.backups->entries[record].bytes + 1);
@@ -84,6 +91,10 @@ static uint64_t backups_digest(const struct node *node)
 
 static void backups_show(struct node *node, struct result_cluster *status)
 {
+    const struct backup_entry *attempt = &node->state.backups->entries[BACKUP_ATTEMPT];
+
+    status->backup_attempt = backups_body(node, attempt);
+    status->backup_attempt_ms = backups_time(node, BACKUP_ATTEMPT);
     status->backup_ms = backups_time(node, BACKUP_VERIFIED);
     status->has_backup_plan = node->state.backups->entries[BACKUP_PLAN].size > ENTRY_HEAD;
     status->backup_plan_ms = backups_time(node, BACKUP_PLAN);
@@ -116,10 +127,7 @@ static void backups_reply(struct node *node, struct node_task *task, enum status
         struct result_backup *rows = effects_alloc(node->fx, BACKUP_RECORDS * sizeof *rows);
 
         for (unsigned i = 0; i < BACKUP_RECORDS; i++) {
-            const struct backup_entry *entry = &node->state.backups->entries[i];
-            size_t size = entry->size > 0 ? entry->size - ENTRY_HEAD : 0;
-
-            rows[i].body = effects_copy(node->fx, slice_of(entry->bytes + ENTRY_HEAD, size));
+            rows[i].body = backups_body(node, &node->state.backups->entries[i]);
             rows[i].stamp = backups_stamp(node, (enum backup_record)i);
             rows[i].time_ms = backups_time(node, (enum backup_record)i);
         }

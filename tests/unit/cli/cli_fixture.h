@@ -404,7 +404,7 @@ static inline void stub_answer(int fd, const char *method, const char *path, con
         stub_json(fd, "200 OK",
                   "{\"peer\":\"peer-1\",\"to\":[{\"peer\":\"peer-2\",\"rtt_ms\":1.5,"
                   "\"deviation_ms\":null}]}");
-    else if (strcmp(path, "/v1/cluster") == 0)
+    else if (strcmp(path, "/v1/cluster") == 0 || strcmp(path, "/v1/cluster?check=true") == 0)
         stub_cluster(fd);
     else if (strncmp(path, "/v1/ring/lookup?ns=app&key=a%2Fb", 32) == 0)
         stub_json(fd, "200 OK", "{\"partition\":7,\"owners\":[{\"rank\":0,\"peer\":\"peer-3\"}]}");

@@ -132,7 +132,7 @@ TEST(test_hints_for_common_mistakes)
     tool(&told, "get", "greeting", NULL);
     assert_has(told.err, "hint: for example: gossamer kv get");
     tool(&told, "token", "create", NULL);
-    assert_has(told.err, "are: list, add, revoke\n");
+    assert_has(told.err, "are: list, add, revoke, off\n");
     tool(&told, "get", NULL);
     assert_has(told.err, "missing arguments");
 }

@@ -9,10 +9,8 @@ static const char *const RECORDS[BACKUP_RECORDS] = {"plan", "request", "attempt"
 
 enum edge_verdict edge_backups_get(struct edge_call *call)
 {
-    return edge_query_flag(call, "secrets", &call->slot->shows_secrets) &&
-                   edge_query_flag(call, "agent", &call->op->backups.is_agent)
-               ? VERDICT_OP
-               : VERDICT_FAULT;
+    return edge_query_flag(call, "secrets", &call->slot->shows_secrets) ? VERDICT_OP
+                                                                        : VERDICT_FAULT;
 }
 
 enum edge_verdict edge_backups_put(struct edge_call *call)

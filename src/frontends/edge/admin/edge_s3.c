@@ -153,7 +153,8 @@ static bool bucket_is_known(struct edge_call *call)
 {
     return edge_call_ns(call) &&
            (edge_bucket_mark(call->edge, call->slot->ns) != BUCKET_NO ||
-            edge_refuse(call->fault, PROBLEM_NOT_FOUND, "there is no such bucket"));
+            edge_refuse(call->fault, PROBLEM_NOT_FOUND,
+                        "there is no such bucket; `bucket=true` makes a namespace one"));
 }
 
 enum edge_verdict edge_s3_policy(struct edge_call *call)

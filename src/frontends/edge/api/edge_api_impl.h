@@ -186,10 +186,17 @@ struct edge_survey {
     size_t listed;      /* how many of them have been read */
     uint8_t after[KEY_SIZE_MAX];
 };
-enum edge_verdict edge_survey(struct edge_call *call);
-
+edge_build edge_survey;
 /* edge_summary.c */
 edge_render edge_summary_reply;
+/* edge_warnings.c */
+/* Adds a warning to a JSON array. `next` says what to do about it. Beyond the first few with the
+ * same code, one warning stands for all others. */
+void edge_warnings_add(json_t *warnings, const char *code, const char *next, const char *format,
+                       ...) __attribute__((format(printf, 4, 5)));
+/* Adds the warnings of a survey, and those that this peer knows without asking others. */
+void edge_warnings_collect(json_t *warnings, const struct edge *edge,
+                           const struct result_cluster *cluster, const struct edge_survey *survey);
 /* edge_table.c */
 edge_build edge_table_get, edge_table_watch;
 edge_render edge_table_reply, edge_table_watch_reply;

@@ -222,7 +222,7 @@ static void edge_warn_consul(json_t *warnings, const struct edge *edge)
         "can miss a concurrent write that has no condition",
         (int)ns.size, (const char *)ns.data);
     (void)snprintf(next, sizeof next,
-                   "upgrade all peers, stop the programs that use Consul's keys, run `gossamer "
+                   "stop the programs that use Consul's keys, run `gossamer "
                    "namespaces convert %.*s " CONSUL_KV_NS "`%s and start those programs again",
                    (int)ns.size, (const char *)ns.data,
                    config->consul_ns ? ", restart the peers without consul.namespace," : "");
@@ -287,13 +287,6 @@ static void edge_warn_recovering(json_t *warnings, const struct result_cluster *
               "this peer is recovering its data from other replicas", next);
 }
 
-static bool edge_summary_lacks_backup(const struct result_cluster *c, uint64_t now_ms)
-{
-    uint64_t since_ms = c->backup_ms ? c->backup_ms : c->backup_plan_ms;
-
-    return c->has_backup_plan && now_ms > since_ms + 36 * UINT64_C(3600000);
-}
-
 static json_t *edge_summary_backup(const struct result_cluster *c, uint64_t now_ms)
 {
     uint64_t age_ms = now_ms > c->backup_ms ? now_ms - c->backup_ms : 0;
@@ -344,9 +337,6 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
     edge_warn_clock(warnings, c);
     edge_warn_future(warnings, c);
     edge_warn_consul(warnings, edge);
-    edge_warn(warnings, edge_summary_lacks_backup(c, edge->wall_ms), "backup-old",
-              "daily backups are on, but none has been verified for more than 36 hours",
-              "`gossamer backups show` has the outcome of the last attempt");
     edge_warn(warnings, c->blocked > 0, "blocked", "mesh traffic with some peers is blocked",
               "unblock it with `DELETE /v1/self/block`");
     edge_warn(warnings, c->is_read_only, "read-only", "the store is read-only",
@@ -509,7 +499,9 @@ void edge_summary_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct result_cluster *c = result->view.cluster;
     json_t *body = json_object(), *partitions = json_object();
+    json_t *warnings = edge_summary_warnings(answer->edge, c, edge_summary_other_cells(result));
 
+    edge_warnings_collect(warnings, answer->edge, c, answer->slot->route_data);
     edge_json_put(body, "health",
                   json_string(edge_summary_health(c, edge_summary_other_cells(result))));
     edge_json_put(body, "ready", json_boolean(c->is_ready));
@@ -548,7 +540,6 @@ void edge_summary_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(body, "others_draining", json_integer(c->others_draining));
     edge_json_put(body, "backup", edge_summary_backup(c, answer->edge->wall_ms));
     edge_json_put(body, "scrub", edge_summary_scrub(c));
-    edge_json_put(body, "warnings",
-                  edge_summary_warnings(answer->edge, c, edge_summary_other_cells(result)));
+    edge_json_put(body, "warnings", warnings);
     edge_json_reply(answer, 200, result, body);
 }

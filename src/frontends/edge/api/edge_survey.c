@@ -6,7 +6,6 @@
  * No failure ends the flow early, because the status is needed most when requests fail. */
 #include <stdio.h>
 
-#include "admin/edge_warnings.h"
 #include "date.h"
 #include "edge_api_impl.h"
 
@@ -103,9 +102,16 @@ static bool survey_namespaces(struct flow *flow, const struct result *result)
 
     check->is_partial = result->status != STATUS_OK;
     array_each (const struct result_space, space, result->spaces.items,
-                check->is_partial ? 0 : result->spaces.count)
+                check->is_partial ? 0 : result->spaces.count) {
         if (space->full.conflict == CONFLICT_STRONG && space->name.data[0] != '_')
             edge_json_add(check->namespaces, edge_json_text(space->name));
+        if (space->full.eviction == EVICTION_NONE && space->full.quota > 0 &&
+            space->used >= space->full.quota - space->full.quota / 20)
+            edge_warnings_add(check->warnings, "quota-full",
+                              "delete keys, shorten its `history`, or raise its `quota_bytes`",
+                              "the namespace %.*s has used 95 %% or more of its quota",
+                              (int)space->name.size, (const char *)space->name.data);
+    }
     return survey_list(check, SLICE_NONE);
 }
 

@@ -11,6 +11,29 @@ static const char *ask(const char *line, const struct result *result)
     return client_take(&client);
 }
 
+TEST(test_a_backup_that_no_agent_takes_is_overdue)
+{
+    const uint64_t minute = 60000, due = 20000 * 1440 * minute + BACKUP_DAILY_AT_MS;
+    struct result_cluster cluster = {.has_backup_plan = true,
+                                     .backup_ms = due - 1439 * minute,
+                                     .backup_attempt = slice_text("{\"state\":\"ok\"}"),
+                                     .backup_attempt_ms = due - 1439 * minute};
+    struct result result = {.kind = OP_CLUSTER, .view.cluster = &cluster};
+
+    client_open(&client, NULL);
+    edge_set_wall(client.edge, due + 9 * minute);
+    assert_lacks(ask("GET /v1/cluster", &result), "backup-");
+    edge_set_wall(client.edge, due + 11 * minute);
+    assert_has(ask("GET /v1/cluster", &result), "backup-overdue");
+    cluster.backup_attempt_ms = due;
+    assert_lacks(ask("GET /v1/cluster", &result), "backup-");
+    cluster.backup_attempt = slice_text("{\"state\":\"running\"}"); /* its agent has died */
+    assert_has(ask("GET /v1/cluster", &result), "backup-overdue");
+    edge_set_wall(client.edge, due + 730 * minute);
+    assert_has(ask("GET /v1/cluster", &result), "backup-old");
+    client_close(&client);
+}
+
 TEST(test_summary)
 {
     struct result_cluster cluster = {
