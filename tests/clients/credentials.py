@@ -210,7 +210,8 @@ def plant(p):
     p.tool("site", "deploy", p.folder / "site", "www.example", "--basic-auth", "ann:a-password")
     wait_until("the checks have run", lambda: all(
         check["output"] or check["kind"] == "ttl"
-        for instance in p.api("GET", "/v1/services/api")["instances"] for check in instance["checks"]))
+        for instance in p.api("GET", "/v1/services/api")["instances"]
+        for check in instance["checks"]))
     assert "planted-secret" in json.dumps(p.api("GET", "/v1/services"))
 
 

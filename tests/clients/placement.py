@@ -102,11 +102,12 @@ def test_files(peer):
 
 def test_default(peer):
     wait_until("the database exists", lambda: peer.redis("SET", "a", "1") == "+OK")
-    for number, setting in (("1", "conflict=lww"), ("2", "replicas=5")):
+    for number in "12":
         assert peer.redis("SELECT", number) == "+OK"
         assert peer.placement("db" + number) == "together"
-        assert "placement=spread" in peer.run("namespaces", "set", "db" + number, setting).stderr
-        assert peer.placement("db" + number) == "spread"
+    assert "placement=spread" in peer.run("namespaces", "set", "db1", "conflict=lww").stderr
+    assert "--yes" in peer.run("namespaces", "set", "db2", "replicas=5", code=4).stderr
+    assert [peer.placement(name) for name in ("db1", "db2")] == ["spread", "together"]
     assert peer.placement("redis") == "together"
 
 

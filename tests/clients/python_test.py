@@ -89,7 +89,8 @@ class ClientTest(unittest.TestCase):
             before = http_request("GET", path)
             store.change("python/kept", lambda _: "2")
             after = http_request("GET", path)
-            for name in ("Gossamer-Expires", "Content-Type", "Cache-Control", "Gossamer-Meta-Owner"):
+            for name in ("Gossamer-Expires", "Content-Type", "Cache-Control",
+                         "Gossamer-Meta-Owner"):
                 self.assertEqual((name, after[name] or "absent"), (name, before[name]))
             store.change("python/kept", lambda _: "3", ttl="none")
             self.assertIsNone(http_request("GET", path)["Gossamer-Expires"])
@@ -232,7 +233,8 @@ class ClientTest(unittest.TestCase):
                                   ("[::1]:1", "t", "HTTP"), ("7480", "t", "HTTP")):
             with mock.patch.object(http.client, "HTTPSConnection", side_effect=KeyError("HTTPS")), \
                     mock.patch.object(http.client, "HTTPConnection", side_effect=KeyError("HTTP")):
-                self.assertRaisesRegex(KeyError, f"'{kind}'", Store("a", peer, token=token).get, "k")
+                self.assertRaisesRegex(KeyError, f"'{kind}'",
+                                       Store("a", peer, token=token).get, "k")
 
     def test_a_token_may_end_with_a_newline(self) -> None:
         real = http.client.HTTPConnection.request

@@ -84,7 +84,7 @@ TEST(test_a_live_peer_answers_as_the_document_says)
     assert_int_equal(client_ask(&cluster.peers[0].client,
                                 &(struct client_request){.method = "PUT",
                                                          .path = "/v1/namespaces/strong",
-                                                         .body = "{\"conflict\":\"strong\"}",
+                                                         .body = "{\"bucket\":true}",
                                                          .body_size = 21})
                          .status,
                      201);

@@ -124,7 +124,7 @@ static const struct step {
     {"SET a hello", "+OK\r\n"},
     {"RANDOMKEY", "$1\r\na\r\n"},
     {"MEMORY USAGE a", ":"},
-    {"WAIT 1 0", ":1\r\n"},
+    {"WAIT 1 0", ":"}, /* the number depends on the peers; see resp_around_test.c */
     {"WAITAOF 0 1 0", "*2\r\n"},
     {"MOVE a 1", "-ERR "},
     {"SWAPDB 0 1", "-ERR "},

@@ -326,9 +326,11 @@ TEST(test_a_site_keeps_its_options)
         "echo two >site/index.html && tool site deploy site w.test");
     expect("status w.test /; get w.test / -u ann:x", "<401>two");
     run("tool site rollback w.test");
-    run("id=$(tool site ls w.test | awk '$2 == \"live\" {print $1}') && "
-        "tool route rm site-w.test && tool site rollback w.test $id");
     expect("status w.test /; get w.test / -u ann:x", "<401>one");
+    run("id=$(tool site ls w.test | awk '$2 == \"live\" {print $1}') && "
+        "tool route rm site-w.test && ! tool site rollback w.test $id && "
+        "! tool site deploy site w.test && tool site deploy site w.test --basic-auth ann:x");
+    expect("status w.test /; get w.test / -u ann:x", "<401>two");
     expect("headers w.test / -u ann:x", "x-a: 1\r");
     run("tool site deploy site w.test --set-header 'X-B: 2' --unset basic-auth");
     expect("headers w.test / | grep ^x-[ab] | sort | tr -d '\\r\\n'", "x-a: 1x-b: 2");

@@ -109,15 +109,12 @@ void sim_check_write(struct sim *sim, const struct store_row *rows, uint32_t cou
             uint64_t value =
                 hash_sip64(sim->trace_key, object.values[v].body.data, object.values[v].body.size);
 
-            /* Strong keys and conditional writes use one actor each, whatever the key. */
             uint64_t actor = object.values[v].actor;
 
-            if (actor == CRDT_ORDER_ACTOR || actor == CRDT_BALLOT_ACTOR)
-                actor ^= key;
-
-            /* All peers restore chunks, roll keys back and retain versions under the same actors.
-             */
-            if (chunk_name_of_row(name) || store_name_is_version(name) || sim->plan.has_rollbacks)
+            /* Strong keys and conditional writes use one actor each, whatever the key. All peers
+             * restore chunks, roll keys back and retain versions under the same actors. */
+            if (actor == CRDT_ORDER_ACTOR || actor == CRDT_BALLOT_ACTOR ||
+                chunk_name_of_row(name) || store_name_is_version(name) || sim->plan.has_rollbacks)
                 actor ^= key;
             dots_note(sim, actor, object.values[v].stamp,
                       key ^ (value * 3u) ^ (uint64_t)object.values[v].kind);

@@ -351,7 +351,7 @@ def test_client(browser: Browser) -> None:
             server.shutdown()
     assert told == [
         *("grüezi", None, False, True, "tea", 1, 3, "1", True, "w/a=1 w/a=null"),
-        *("greeting list mine new", "0,255", 400),
+        *("greeting list mine new visits", "0,255", 400),
     ], told
     # The dead one, and answers that are no good news, stand on the console.
     expected = ("ERR_CONNECTION_REFUSED", "status of 4")

@@ -19,12 +19,6 @@ struct node_ballots {
     struct list queues[BALLOT_QUEUES]; /* of tasks, by the id of their row; the oldest first */
 };
 
-bool node_ballot_is_needed(const struct op *op)
-{
-    return op->condition != 0 && node_op_is_eventual_write(op) && !node_op_only_spares_locks(op) &&
-           !op->kv.retime && !op->kv.evicts && !op->kv.is_emptied && !op->kv.only_type;
-}
-
 /* --- one write of a key at a time */
 
 static struct node_task *ballot_first(struct node *node, uint64_t row)

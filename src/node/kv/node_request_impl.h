@@ -48,7 +48,11 @@ bool node_away_hedge(struct node *node, struct node_task *task);
 
 /* node_ballot.c */
 /* Returns whether an operation is a conditional write that needs a Paxos round of its own. */
-bool node_ballot_is_needed(const struct op *op);
+static inline bool node_ballot_is_needed(const struct op *op)
+{
+    return op->condition != 0 && node_op_is_eventual_write(op) && !node_op_only_spares_locks(op) &&
+           !op->kv.retime && !op->kv.evicts && !op->kv.is_emptied && !op->kv.only_type;
+}
 /* Queues the task for its key. Returns true if it is not first: it begins again later, or failed.
  */
 bool node_ballot_waits(struct node *node, struct node_task *task);

@@ -11,10 +11,8 @@ static void datagram_refused(struct node *node, enum status status, const struct
         enum status status;
         enum metric metric;
     } reasons[] = {
-        {STATUS_UNKNOWN_PEER, METRIC_DROP_UNKNOWN_PEER},
-        {STATUS_REPLAY, METRIC_DROP_REPLAY},
-        {STATUS_FOREIGN, METRIC_DROP_FOREIGN},
-        {STATUS_UNSUPPORTED, METRIC_DROP_FOREIGN},
+        {STATUS_UNKNOWN_PEER, METRIC_DROP_UNKNOWN_PEER}, {STATUS_REPLAY, METRIC_DROP_REPLAY},
+        {STATUS_FOREIGN, METRIC_DROP_FOREIGN},           {STATUS_UNSUPPORTED, METRIC_DROP_FOREIGN},
         {STATUS_BAD_SEAL, METRIC_DROP_BAD_SEAL},
     };
     enum metric metric = METRIC_DROP_MALFORMED;

@@ -220,7 +220,7 @@ TEST(test_an_owner_of_an_earlier_time_answers_what_it_can)
     net_run(net, 20000); /* peer 0 knows it */
     hand_old(net, 0, 500);
     net_boot(net, 2);
-    net_run(net, 100);
+    net_run(net, 10); /* it has joined, but has not received the hint yet */
     for (unsigned i = 0; i < 3; i += 2) {
         assert_string_equal(net_value(net, i, known)->bodies[0], "v");
         assert_string_equal(net_value(net, i, "k0")->bodies[0], "old");

@@ -250,7 +250,7 @@ static struct net *net_indexed(unsigned peers)
 
     (void)net_put(net, 0, "w", "{\"a\":1}");
     (void)net_put(net, 0, "x", "{\"A\":1.0}");
-    (void)net_put(net, 0, "y", "{\"a\":\"1\"}");
+    (void)net_put(net, 0, "y", "{\"a\":\"one\"}");
     (void)net_put(net, 0, "z", "{\"b\":1}");
     change_index(net, false);
     return net;
@@ -281,9 +281,11 @@ TEST(test_an_index_lists_a_value_under_the_type_that_it_resembles)
 
     (void)net_put(net, 2, "month", "{\"a\":\"09\"}");
     (void)net_put(net, 2, "paid", "{\"a\":false}");
+    (void)net_put(net, 2, "y", "{\"a\":\"1\"}");
+    assert_string_equal(rows(net, 1, LOOKUP), "[3]\n");
     assert_string_equal(rows(net, 1, "SELECT count(*) FROM n WHERE a IN (9, '09', 0, 'false')"),
                         "[2]\n");
-    assert_int_equal(net_metric(net, 1, METRIC_SQL_INDEX_LOOKUPS), 1);
+    assert_int_equal(net_metric(net, 1, METRIC_SQL_INDEX_LOOKUPS), 2);
     assert_int_equal(entries(net, 2), 3 + 4);
     net_delete(net);
 }

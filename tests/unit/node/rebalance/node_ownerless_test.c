@@ -143,7 +143,7 @@ TEST(test_D18_the_larger_side_keeps_its_strong_keys_although_the_sides_have_grow
                             .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
 
         for (unsigned i = 0; i < PEERS; i++)
-            net_boot(net, i);
+            net_opened(net, i);
         net_run(net, 30000);
         assert_int_equal(net_do(net, 0, &strong)->status, STATUS_OK);
         for (unsigned i = 0; i < 6; i++)
@@ -155,7 +155,7 @@ TEST(test_D18_the_larger_side_keeps_its_strong_keys_although_the_sides_have_grow
             forget(net, 3, i);
         for (unsigned i = 0; i < 2; i++)
             if (grown >> i & 1)
-                net_boot(net, PEERS + i);
+                net_opened(net, PEERS + i);
         net_run(net, 60000);
         assert_int_equal(net_place(net, 0, 4), grown & 1 ? PLACE_ACTIVE : 0);
         assert_int_equal(net_place(net, 3, 5), grown & 2 ? PLACE_ACTIVE : 0);
