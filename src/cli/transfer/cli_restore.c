@@ -202,18 +202,21 @@ static int restore_examine(struct restore *restore)
     return code;
 }
 
-/* Returns whether a namespace is an empty Redis database with the settings that a peer gives it. */
+/* Returns whether a namespace is an empty Redis database with the settings that a peer gives it. A
+ * new cluster may be about to give those to database 0, whose namespace is `first`. */
 static bool restore_is_unused_database(const struct restore *restore, const char *name,
                                        const char *first)
 {
     const json_t *space = json_object_get(restore->existing, name);
     json_auto_t *own = cli_space_own(space);
+    bool is_first = first && strcmp(name, first) == 0;
     unsigned long number;
 
     (void)json_object_del(own, "placement");
-    return ((first && strcmp(name, first) == 0) ||
-            (strncmp(name, "db", 2) == 0 && cli_number(name + 2, 15, &number))) &&
-           json_object_size(own) == 1 && cli_has_text(own, "conflict", "strong") &&
+    return (is_first || (strncmp(name, "db", 2) == 0 && cli_number(name + 2, 15, &number))) &&
+           (json_object_size(own) == 0
+                ? is_first
+                : json_object_size(own) == 1 && cli_has_text(own, "conflict", "strong")) &&
            !json_object_get(space, "history_since") && cli_census_is_empty(restore->cli, name);
 }
 
