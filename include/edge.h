@@ -88,7 +88,6 @@ struct edge_setting {
     bool is_plain;           /* a number or a boolean, which JSON does not quote */
     const char *from;        /* the source that set it; NULL: the default */
     bool is_fixed;           /* a change takes effect at the next start, or only in a new cluster */
-    bool is_inert;           /* it has no effect yet */
     enum edge_change change; /* at the last edge_configure */
 };
 

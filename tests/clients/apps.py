@@ -321,7 +321,7 @@ def test_a_drain_ends_with_undrain_and_spares_the_last_instance(c, shop, _):
                 for one in service["instances"] if one["draining"]]
 
     for peer in (0, 1):
-        c.run("service", "add", "shop", "--port", "1", peer=peer)
+        c.run("service", "add", "shop", "--port", str(free_port()), peer=peer)
     wait_until("the peer has both", lambda: c.run("services", "shop").stdout.count("passing") == 2)
     assert "no other machine has a healthy instance of blog" in c.run("drain").stderr
     assert draining() == [("shop", "p0")]

@@ -414,7 +414,7 @@ def files(call: Checker) -> None:
     call("GET /v1/s3/keys")
     call("GET /v1/s3/keys?secrets=true")
     call("DELETE /v1/s3/keys/KEY")
-    call("PUT /v1/namespaces/public", {"bucket": True})
+    call("PUT /v1/namespaces/public", {"conflict": "strong", "bucket": "auto"})
     call("PUT /v1/s3/buckets/public/policy", {"Statement": {
         "Effect": "Allow", "Principal": "*", "Action": "s3:GetObject",
         "Resource": "arn:aws:s3:::public/*"}})

@@ -85,7 +85,7 @@ TEST(test_a_live_peer_answers_as_the_document_says)
                                 &(struct client_request){.method = "PUT",
                                                          .path = "/v1/namespaces/strong",
                                                          .body = "{\"bucket\":true}",
-                                                         .body_size = 21})
+                                                         .body_size = 15})
                          .status,
                      201);
     assert_non_null(json);

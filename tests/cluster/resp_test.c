@@ -124,8 +124,8 @@ static const struct step {
     {"SET a hello", "+OK\r\n"},
     {"RANDOMKEY", "$1\r\na\r\n"},
     {"MEMORY USAGE a", ":"},
-    {"WAIT 1 0", ":"}, /* the number depends on the peers; see resp_around_test.c */
-    {"WAITAOF 0 1 0", "*2\r\n"},
+    {"WAIT 1 0", ":"}, /* these two depend on the cluster; see resp_around_test.c */
+    {"WAITAOF 2 0 0", "-ERR "},
     {"MOVE a 1", "-ERR "},
     {"SWAPDB 0 1", "-ERR "},
     {"SLOWLOG LEN", ":"},

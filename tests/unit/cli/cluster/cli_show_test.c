@@ -100,7 +100,7 @@ TEST(test_status_refreshes_the_key_count)
     struct stub stub;
     struct told told;
 
-    stub_override = (struct stub_override){"GET /v1/cluster ", "200 OK",
+    stub_override = (struct stub_override){"GET /v1/cluster", "200 OK",
                                            "{\"size\":3,\"keys\":{\"total\":11,\"full\":11}}",
                                            "{\"size\":3,\"keys\":{\"total\":7,\"full\":7}}"};
     stub_open(&stub);
@@ -114,7 +114,7 @@ TEST(test_a_cluster_that_has_not_formed_is_unavailable)
     struct stub stub;
     struct told told;
 
-    stub_override = (struct stub_override){"GET /v1/cluster ", "200 OK",
+    stub_override = (struct stub_override){"GET /v1/cluster", "200 OK",
                                            "{\"health\":\"the peer has not reached any other "
                                            "member of its cluster yet\",\"seeds_silent\":1}",
                                            NULL};
