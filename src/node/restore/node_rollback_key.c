@@ -394,7 +394,7 @@ static bool key_past_read(struct flow *flow, const struct result *result)
         return rollback_key_finish(key, STATUS_MISSING);
     if (!key_keep(&key->past_bytes, item->object))
         return rollback_key_finish(key, STATUS_MEMORY);
-    if (item->head.size == 0 ||
+    if (item->head.size == 0 || (item->is_apart && key_is_strong(key)) ||
         (rollback_row_read(flow->context, item->head, &head) && head.is_in_transaction))
         return key_read_present(key);
     return key_compare(key, item->head, key_rewrites(key, item));
