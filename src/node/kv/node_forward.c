@@ -244,7 +244,7 @@ static void forward_again(struct node *node, struct node_task *task)
 
     node_away_failed(node, task);
     if (was_away && !node_idempotency_may_repeat(&task->op)) {
-        node_task_fail(node, task, STATUS_DEADLINE); /* it may have been counted */
+        node_task_fail(node, task, STATUS_DEADLINE); /* it may have been applied */
         return;
     }
     heap_set(&node->timers, &task->timer.in_timers, task->deadline);
@@ -424,7 +424,8 @@ void node_forward_answered(struct node *node, uint64_t peer, const struct frame 
     task->coord.is_decided = node_op_is_direct(&task->op) && outcome.total > 0;
     /* A silent owner or a failed round of this peer may have stored the write, unless a later round
      * has found its condition false. */
-    if (outcome.outcome == OUTCOME_NOT_STORED && (task->away.tries > 1 || task->coord.is_sent) &&
+    if (outcome.outcome == OUTCOME_NOT_STORED &&
+        (task->away.tries > task->away.declines + 1 || task->coord.is_sent) &&
         !task->coord.is_decided &&
         !(outcome.status == STATUS_PRECONDITION && task->op.kv.once.stamp != 0))
         outcome.outcome = OUTCOME_UNKNOWN;

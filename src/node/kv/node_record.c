@@ -190,10 +190,15 @@ struct node_outcome *node_record_kept(struct node *node, const struct node_task 
 }
 
 /* Returns whether a request may fail over from a silent owner: applying it twice is harmless, or
- * the second owner finds the record of the first. */
+ * the second owner finds the record of the first. A condition such as "absent" can become true
+ * again after the first attempt, whereas a replaced entity tag never returns. */
 bool node_idempotency_may_repeat(const struct op *op)
 {
-    return op->idempotency.size > 0 || op->kv.once.stamp > 0 || node_update_is_repeatable(op);
+    if (op->idempotency.size > 0 || op->kv.once.stamp > 0)
+        return true;
+    return node_update_is_repeatable(op) &&
+           (!node_ballot_is_needed(op) ||
+            ((op->condition & CONDITION_MATCH) && op->etag_count == 1));
 }
 
 bool node_record_is_live(const struct node *node, const struct crdt_object *record, uint16_t at)

@@ -245,12 +245,16 @@ void node_request_finish(struct node *node, struct node_task *task,
     /* An earlier attempt, here or at another owner, may have been stored, and may have made the
      * condition fail. A Paxos round would have recognized that attempt by its name. */
     if (kept.status == STATUS_PRECONDITION &&
-        (kept.is_repeat || (has_tried && node_op_is_eventual_write(&task->op))))
+        (kept.is_repeat ||
+         ((has_tried || kept.outcome == OUTCOME_UNKNOWN) && node_op_is_eventual_write(&task->op))))
         kept = (struct node_outcome){
             .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN, .is_final = true};
     if (has_tried && kept.status != STATUS_OK && kept.status != STATUS_PRECONDITION &&
         kept.outcome == OUTCOME_NOT_STORED)
         kept.outcome = OUTCOME_UNKNOWN;
+    /* The client must not repeat such a write either, but read the key. */
+    kept.is_final |= kept.outcome == OUTCOME_UNKNOWN && node_ballot_is_needed(&task->op) &&
+                     !node_idempotency_may_repeat(&task->op);
     /* A declined request falls back to two-phase commit, unless an earlier attempt may have run. */
     if (task->kind == TASK_CLIENT && node_op_is_direct(&task->op) &&
         kept.status == STATUS_UNSUPPORTED && kept.outcome == OUTCOME_UNKNOWN)

@@ -151,6 +151,35 @@ TEST(test_an_interrupted_write_loses_to_its_successor)
     assert_in_range(second_wins, 1, 4 * 12 - 1);
 }
 
+/* The entry peer loses the sequencer after each millisecond in turn, while a third peer takes the
+ * value away. A failover would find the key absent again, and create it a second time. */
+TEST(test_a_create_takes_effect_once)
+{
+    unsigned taken = 0;
+
+    for (unsigned ms = 0; ms < 30; ms++) {
+        struct net *net = net_formed(3, 3);
+        unsigned first = sequencer(net), entry = (first + 1) % 3, other = (first + 2) % 3;
+        struct op create = swap("job", 0);
+
+        net->is_silent = true;
+        (void)net_ask(net, entry, &create);
+        net_run(net, ms);
+        cut(net, entry, first, true);
+        net_run(net, 50);
+        if (net_value(net, other, "k")->status == STATUS_OK) {
+            struct op take = swap(NULL, net->reply.etag);
+
+            assert_int_equal(net_do(net, other, &take)->status, STATUS_OK);
+            net_run(net, 10000);
+            assert_int_equal(net_value(net, other, "k")->status, STATUS_MISSING);
+            taken++;
+        }
+        net_delete(net);
+    }
+    assert_true(taken > 0);
+}
+
 TEST(test_a_promise_outlasts_a_restart)
 {
     struct net *net = net_formed(3, 3);
