@@ -286,7 +286,8 @@ int cli_report_unconfirmed(const struct cli_reply *reply, int code)
                     "note: %.*s is not running, and fetches the revocation when it starts\n",
                     (int)name.size, name.data);
         else
-            code = cli_fail(CLI_PARTIAL, "repair its connection to the cluster, or stop it",
+            code = cli_fail(CLI_PARTIAL,
+                            "reconnect it to this peer, or stop it while most peers are running",
                             "%.*s has not confirmed the revocation, and may still accept the "
                             "credential",
                             (int)name.size, name.data);

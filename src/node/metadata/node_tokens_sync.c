@@ -150,15 +150,30 @@ static void confirm_put(struct writer *out, struct slice name, const char *suffi
     write_slice(out, slice_text(suffix));
 }
 
-/* Adds the members of this cell that have not replied: the stopped ones, or the others. */
+/* Returns whether the stopped members are a majority, which could start and serve without ever
+ * meeting a peer that has the revocation. */
+static bool confirm_may_be_lost(struct node *node, struct reader replies)
+{
+    unsigned members = 1, stopped = 0;
+
+    for (uint64_t at = 0, id8; (id8 = confirm_next(node, &at)) != 0; members++)
+        stopped += confirm_reply_of(replies, id8) == SYNC_STOPPED;
+    return 2 * stopped > members;
+}
+
+/* Adds the members of this cell that have not replied: the harmlessly stopped ones, or the others.
+ */
 static void confirm_put_members(struct node *node, struct reader replies, bool are_stopped,
                                 struct writer *out)
 {
+    bool may_be_lost = confirm_may_be_lost(node, replies);
+
     for (uint64_t at = 0, id8; (id8 = confirm_next(node, &at)) != 0;) {
         int reply = confirm_reply_of(replies, id8);
         struct label name = node_peer_name(node, id8);
 
-        if (are_stopped ? reply == SYNC_STOPPED : reply < 0 || reply == SYNC_LOST)
+        if ((reply < 0 || reply >= SYNC_STOPPED) &&
+            are_stopped == (reply == SYNC_STOPPED && !may_be_lost))
             confirm_put(out, label_slice(&name), are_stopped ? ";stopped" : "");
     }
 }

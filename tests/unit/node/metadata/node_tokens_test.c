@@ -109,6 +109,20 @@ TEST(test_a_confirmation_tells_a_cut_off_peer_from_a_stopped_one)
     net_delete(net);
 }
 
+TEST(test_a_stopped_majority_has_not_confirmed)
+{
+    struct net *net = net_formed(3, 3);
+
+    net_kill(net, 1);
+    net_run(net, 100);
+    assert_string_equal(confirm(net, 0), "peer-1;stopped");
+    net_kill(net, 2);
+    net_run(net, 100);
+    assert_non_null(strstr(confirm(net, 0), "peer-2"));
+    assert_null(strstr(confirm(net, 0), "stopped"));
+    net_delete(net);
+}
+
 TEST(test_a_confirmation_reaches_other_cells)
 {
     struct net *net = cell_net_parted();
