@@ -27,7 +27,7 @@ bool cli_secret_is_printed(const struct cli *cli)
             (strstr(path, "/tokens") || strstr(path, "/apps") || strstr(path, "/invite")));
 }
 
-/* Only two commands accept a file that has a secret: `app rotate`, whose purpose is to replace it,
+/* Only two commands accept a file that has a secret: `app rotate`, which updates its application's,
  * and `backups set`, which goes on using its key. */
 static int secret_open(const struct cli *cli, const char *path)
 {

@@ -244,6 +244,19 @@ def test_credentials_overlap_until_the_rotation_is_finished(c, *_):
     assert HIDDEN not in watch.makefile("rb").read()
 
 
+def test_a_rotation_keeps_the_address_in_the_file(c, *_):
+    file = c.folder / "far.env"
+    for address in "localhost", "::1":
+        file.unlink(missing_ok=True)
+        c.run("app", "rotate", "shop", "--address", address, "--save", file)
+        before = dict(line.split("=", 1) for line in file.read_text().splitlines())
+        c.run("app", "rotate", "shop", "--save", file)
+        after = dict(line.split("=", 1) for line in file.read_text().splitlines())
+        assert address in after["GOSSAMER_ADDR"] and after.keys() == before.keys()
+        assert after["GOSSAMER_TOKEN"] != before["GOSSAMER_TOKEN"]
+        assert after["GOSSAMER_TOKEN"] in after["REDIS_URL"]
+
+
 def test_many_applications_get_their_own_keyspace_events(c, shop, blog):
     admin = Redis(c.connect(c.ports[0]["resp"]))
     assert admin("AUTH", ADMIN) == admin("CONFIG", "SET", "notify-keyspace-events", "E$") == b"+OK"

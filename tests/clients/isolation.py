@@ -2,6 +2,7 @@
 import contextlib
 import http.server
 import json
+import signal
 import subprocess
 import sys
 import tempfile
@@ -23,7 +24,7 @@ class Cluster:
     """Its peers can be stopped, and started again on the same ports."""
 
     def __init__(self, stack, folder, size):
-        self.folder = folder
+        self.folder, self.peers = folder, {}
         self.ports = [{name: free_port() for name in ("http", "mesh", *LISTENERS)}
                       for _ in range(size)]
         self.running = [stack.enter_context(contextlib.ExitStack()) for _ in range(size)]
@@ -38,7 +39,7 @@ class Cluster:
     def start(self, *peers):
         for i in peers:
             ports = self.ports[i]
-            self.running[i].enter_context(daemon(
+            self.peers[i] = self.running[i].enter_context(daemon(
                 self.folder, f"p{i}", f"http.admin_token_file={self.folder}/token",
                 *(f"{name}.listen=127.0.0.1:{ports[name]}" for name in LISTENERS),
                 *([f"mesh.seeds=127.0.0.1:{self.ports[0]['mesh']}"] if i else []),
@@ -227,6 +228,14 @@ def test_checks_reach_no_foreign_port(c):
         assert "payroll" in outputs(c, "payroll")[0]
 
 
+def test_the_output_of_a_check_hides_its_query(c):
+    with server("cannot GET /health?token=secret here") as port:
+        assert c.api("PUT", "/v1/services/echo/e", {
+            "port": port, "checks": [{"http": "/health?token=secret"}]})[0] == 201
+        wait_until("the check has run", lambda: "here" in outputs(c, "echo")[0])
+        assert "secret" not in outputs(c, "echo")[0]
+
+
 def test_a_later_registration_ends_checks_and_routes(c):
     token = c.add("first")
     c.run("route", "add", "first.example", "first")
@@ -241,6 +250,32 @@ def test_a_later_registration_ends_checks_and_routes(c):
             "port": port, "address": "localhost"})[0] == 201
         assert visit(c.ports[0]["proxy"], "first.example", "/")[0] == 502
         wait_until("the check fails", lambda: "another service" in outputs(c, "first")[0])
+
+
+def test_a_host_name_takes_no_port_from_another_application(c):
+    owner, thief = c.add("owner"), c.add("thief")
+    c.run("route", "add", "owner.example", "owner")
+    with server("pages") as port:
+        assert c.api("PUT", "/v1/services/owner/o", {"port": port}, owner)[0] == 201
+        assert c.api("PUT", "/v1/services/thief/t", {
+            "port": port, "address": "thief.localhost",
+            "checks": [{"http": f"http://127.0.0.1:{port}/", "interval": "1s"}]}, thief)[0] == 201
+        wait_until("the check fails", lambda: "another service" in outputs(c, "thief")[0])
+        assert visit(c.ports[0]["proxy"], "owner.example", "/")[2] == b"pages"
+        assert c.api("PUT", "/v1/services/owner/o", {"port": port}, owner)[0] == 200
+
+
+def test_a_name_is_not_reused_while_a_peer_may_accept_its_old_token(c):
+    c.add("again")
+    c.peers[2].process.send_signal(signal.SIGSTOP)
+    try:
+        wait_until("the removal succeeds",
+                   lambda: c.api("DELETE", "/v1/apps/again?confirm=again")[0] in (204, 404))
+        status, problem = c.api("POST", "/v1/apps/again", {})
+        assert status == 409 and "does not answer" in problem["detail"], problem
+    finally:
+        c.peers[2].process.send_signal(signal.SIGCONT)
+    wait_until("the name is free", lambda: c.api("POST", "/v1/apps/again", {})[0] == 201)
 
 
 def test_a_token_that_only_a_stopped_peer_knows_ends_too(c):

@@ -3,6 +3,11 @@
 #include "cli_room.h"
 
 #include <strings.h>
+#include <unistd.h>
+
+#include "cli_environment.h"
+
+#define ENVIRONMENT_MAX (1u << 20) /* bytes of a file */
 
 static void app_path(const struct cli *cli, const char *end, char path[CLI_URL_MAX])
 {
@@ -12,21 +17,22 @@ static void app_path(const struct cli *cli, const char *end, char path[CLI_URL_M
     cli_url_param(path, "address", cli->options[OPTION_ADDRESS]);
 }
 
-/* Sends a request that creates credentials, and prints them. */
-static int app_print_environment(const struct cli *cli, const char *end, const json_t *body)
+/* Sends a request that creates credentials, and prints them with the other lines of `old`. */
+static int app_print_environment(const struct cli *cli, const char *end, const json_t *body,
+                                 struct slice old)
 {
     char path[CLI_URL_MAX];
     json_auto_t *json = NULL;
-    const char *name;
-    json_t *value;
     int code;
 
     app_path(cli, end, path);
     code =
         cli_answer(cli, &(struct cli_request){.method = "POST", .path = path, .json = body}, &json);
-    json_object_foreach (json_object_get(json, "environment"), name, value)
-        printf("%s=%s\n", name, json_string_value(value));
+    if (json)
+        cli_environment_print(json_object_get(json, "environment"), old);
     fflush(stdout);
+    if (json && old.size > 0)
+        return code;
     if (json && !cli->options[OPTION_ADDRESS])
         fputs("the URLs name 127.0.0.1; for an application without a peer on its machine, use "
               "--address\n",
@@ -91,7 +97,7 @@ int cli_app_add(struct cli *cli)
         if (code == CLI_DONE && given->option == OPTION_HOST)
             code = app_check_host(cli, given->value);
     if (code == CLI_DONE)
-        code = app_print_environment(cli, "", body);
+        code = app_print_environment(cli, "", body, SLICE_NONE);
     if (code == CLI_DONE)
         fprintf(stderr, "created the application %s; its secrets will not be shown again\n",
                 cli->arguments[0]);
@@ -101,8 +107,42 @@ int cli_app_add(struct cli *cli)
     return code;
 }
 
+/* Reads the file that --save will replace, which must be this application's. */
+static int app_read_saved(const struct cli *cli, struct buffer *old)
+{
+    const char *path = cli->options[OPTION_SAVE], *name = cli->arguments[0];
+    struct slice ns;
+
+    if (!path || access(path, F_OK) != 0)
+        return CLI_DONE;
+    if (!cli_read_file(path, old))
+        return CLI_FAILURE;
+    ns = cli_environment_value(buffer_slice(old), "GOSSAMER_NAMESPACE");
+    if (old->size == 0 || (!cli->is_json && slice_equal(text_split(&ns, '_'), slice_text(name))))
+        return CLI_DONE;
+    return cli_fail(CLI_CONFLICT, "choose another name, or remove the file first",
+                    "%s exists, and is not an environment file with GOSSAMER_NAMESPACE=%s_kv; "
+                    "nothing was changed",
+                    path, name);
+}
+
+/* Returns the host of a URL in `buffer`, or NULL. */
+static const char *app_host(struct slice url, char buffer[CLI_URL_MAX])
+{
+    snprintf(buffer, CLI_URL_MAX, "%.*s", (int)url.size, (const char *)url.data);
+    char *host = strstr(buffer, "://");
+
+    if (!host)
+        return NULL;
+    host += 3 + (host[3] == '[');
+    host[strcspn(host, host[-1] == '[' ? "]" : ":/")] = 0;
+    return host;
+}
+
 int cli_app_rotate(struct cli *cli)
 {
+    buffer_auto old = {.max = ENVIRONMENT_MAX};
+    struct cli rotation = *cli;
     char path[CLI_URL_MAX];
     int code;
 
@@ -111,7 +151,12 @@ int cli_app_rotate(struct cli *cli)
         return cli_change(cli, &(struct cli_request){.method = "POST", .path = path},
                           "only the newest credentials are valid now");
     }
-    code = app_print_environment(cli, "/rotate", NULL);
+    code = app_read_saved(cli, &old);
+    if (old.size > 0 && !cli->options[OPTION_ADDRESS])
+        rotation.options[OPTION_ADDRESS] =
+            app_host(cli_environment_value(buffer_slice(&old), "GOSSAMER_ADDR"), path);
+    if (code == CLI_DONE)
+        code = app_print_environment(&rotation, "/rotate", NULL, buffer_slice(&old));
     if (code == CLI_DONE)
         fprintf(
             stderr,

@@ -87,6 +87,7 @@ struct host_check {
     struct address refused; /* an address that the check may not reach, */
     const char *refusal;    /* and why; NULL: there was none */
     char service[SERVICE_NAME_MAX + 1];
+    bool has_query; /* which may be a credential */
     char error[CURL_ERROR_SIZE];
     enum health health;
     size_t size;
@@ -192,7 +193,7 @@ static size_t check_on_body(char *data, size_t unit, size_t size, void *context)
     return check->taken > BODY_MAX ? 0 : size * unit; /* 0 ends it */
 }
 
-/* Text for people: one line of UTF-8. */
+/* Makes the output one line of UTF-8, without the query, which error pages often repeat. */
 static void check_clean(struct host_check *check)
 {
     char *text = host_file_decode(slice_of(check->output, check->size));
@@ -208,6 +209,10 @@ static void check_clean(struct host_check *check)
     for (size_t i = 0; i < check->size; i++)
         if ((uint8_t)check->output[i] < ' ' || check->output[i] == 0x7f)
             check->output[i] = ' ';
+    for (size_t i = 0; check->has_query && i < check->size; i++)
+        if (check->output[i] == '?')
+            while (i + 1 < check->size && !strchr(" \"'<", check->output[i + 1]))
+                check->output[++i] = '*';
 }
 
 static void check_judge_call(struct host_check *check)
@@ -358,6 +363,7 @@ static void check_set(struct host_check *check, const struct effect *effect, str
     check->is_tcp = memmem(target.data, target.size, "//", 2) == NULL;
     check->is_grpc = !check->is_tcp && slice_equal(method, slice_text(CHECK_GRPC_METHOD));
     check->call = -1;
+    check->has_query = memchr(target.data, '?', target.size) != NULL;
     if (asprintf(&url, "%s%.*s", check->is_tcp ? "http://" : "", (int)target.size, target.data) < 0)
         url = NULL;
     snprintf(name, sizeof name, "%.*s", (int)method.size, method.data);

@@ -256,6 +256,25 @@ static bool ports_is_listener(struct host_ports *ports, struct slice service,
     return is_assumed;
 }
 
+static bool ports_has_name(const struct host_ports *ports, const struct catalog_instance *instance)
+{
+    struct address address;
+
+    return !ports_parse(catalog_host(node_catalog(ports->host->node), instance), &address);
+}
+
+/* Returns whether a service has registered `to` by its address. That registration was checked for
+ * conflicts, whereas one with a host name could not be. Another application's host name therefore
+ * does not take the port away. */
+static bool ports_is_held(struct host_ports *ports, struct slice service, const struct address *to)
+{
+    catalog_each (own, node_catalog(ports->host->node))
+        if (own->service.port == to->port && !ports_is_rival(own, service, to->port) &&
+            !ports_has_name(ports, own) && ports_is_at(ports, own, to) == STATUS_OK)
+            return true;
+    return false;
+}
+
 #define PORTS_TAKEN "has a port that another service has registered"
 
 /* `if_unknown` is the result while the host name of another instance is being looked up. */
@@ -273,6 +292,9 @@ static const char *ports_check(struct host_ports *ports, struct slice service,
                                  ? ports_is_at(ports, other, to)
                                  : STATUS_MISSING;
 
+        if (status != STATUS_MISSING && ports_has_name(ports, other) &&
+            ports_is_app(ports, other->service.name) && ports_is_held(ports, service, to))
+            continue;
         if (status == STATUS_OK)
             return PORTS_TAKEN;
         refusal = status == STATUS_INCOMPLETE ? if_unknown : refusal;

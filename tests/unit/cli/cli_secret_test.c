@@ -44,6 +44,7 @@ TEST(test_save_never_destroys_a_secret)
     char folder[] = "/tmp/gossamer-secret-XXXXXX", path[64];
     struct stub stub;
     struct told told;
+    FILE *file;
 
     snprintf(path, sizeof(path), "%s/secret", mkdtemp(folder));
     stub_open(&stub);
@@ -56,15 +57,26 @@ TEST(test_save_never_destroys_a_secret)
     assert_int_equal(mode_of(path), 0600);
     tool(&told, "invite", "--uses", "2", "--save", path, "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_CONFLICT);
-    tool(&told, "app", "rotate", "unknown", "--save", path, "--addr", stub.addr, NULL);
-    assert_int_equal(told.code, CLI_NOT_FOUND);
+    tool(&told, "app", "rotate", "shop", "--save", path, "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_CONFLICT);
     assert_holds(path, "gossamer_1h1\n");
+    file = fopen(path, "w");
+    fputs("# ours\nOWN=a=b\nexport A=\"old\"\r\nGOSSAMER_NAMESPACE=shop_db1\nAWS_ENDPOINT_URL=s\n"
+          "REDIS_URL=redis://:old@h:1/2?x=1",
+          file);
+    fclose(file);
+    tool(&told, "app", "rotate", "sho", "--save", path, "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_CONFLICT);
     stub_close(&stub);
-    stub_override = (struct stub_override){"POST /v1/apps/shop/rotate", "200 OK",
-                                           "{\"environment\":{\"A\":\"new\"}}", NULL};
+    stub_override = (struct stub_override){
+        "POST /v1/apps/shop/rotate", "200 OK",
+        "{\"environment\":{\"A\":\"new\",\"REDIS_URL\":\"redis://:new@h:1/0\","
+        "\"AWS_ENDPOINT_URL_S3\":\"s\",\"GOSSAMER_NAMESPACE\":\"shop_kv\"}}",
+        NULL};
     stub_open(&stub);
     tool(&told, "app", "rotate", "shop", "--save", path, "--addr", stub.addr, NULL);
-    assert_holds(path, "A=new\n");
+    assert_holds(path, "# ours\nOWN=a=b\nexport A=\"new\"\r\nGOSSAMER_NAMESPACE=shop_db1\n"
+                       "REDIS_URL=redis://:new@h:1/2?x=1\nAWS_ENDPOINT_URL_S3=s\n");
     stub_close(&stub);
     assert_int_equal(unlink(path) + rmdir(folder), 0); /* no temporary file is left */
 }

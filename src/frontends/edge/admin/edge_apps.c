@@ -337,6 +337,28 @@ static bool add_checked(struct flow *flow, const struct result *result)
     return app->adopts ? add_space(flow, result) : add_check_unused(app);
 }
 
+/* Requests carry no credential between peers. So a peer that has missed the removal of an earlier
+ * application would let that one reach the data of its successor. */
+static bool add_confirmed(struct flow *flow, const struct result *result)
+{
+    struct app_flow *app = (struct app_flow *)flow;
+    char text[UINT8_MAX + 1];
+
+    if (result->status != STATUS_OK)
+        return false;
+    for (struct slice names = result->tokens.unconfirmed; names.size > 0;) {
+        struct slice state = text_trim(text_split(&names, ',')), name = text_split(&state, ';');
+
+        if (state.size == 0)
+            return app_fail(app, PROBLEM_CONFLICT, edge_text_copy(text, sizeof text, name),
+                            " does not answer, and may still accept the credentials of a removed "
+                            "application with this name; reconnect, stop or forget that peer, or "
+                            "choose another name");
+    }
+    return app_next(app, add_checked,
+                    &(struct op){.kind = OP_SPACE_LIST, .space.with_sizes = true});
+}
+
 static bool add_begin(struct flow *flow, const struct result *result)
 {
     struct app_flow *app = (struct app_flow *)flow;
@@ -348,8 +370,10 @@ static bool add_begin(struct flow *flow, const struct result *result)
             : record->state == APP_READY &&
                   app_has_tokens(app->edge->config.tokens, label_slice(&app->name), false))
         return app_refuse_state(app);
-    return app_next(app, add_checked,
-                    &(struct op){.kind = OP_SPACE_LIST, .space.with_sizes = true});
+    if (record->is_stored || record->generation == 0)
+        return add_confirmed(flow, &(struct result){.status = STATUS_OK});
+    return app_next(app, add_confirmed,
+                    &(struct op){.kind = OP_TOKENS, .tokens.step = TOKENS_CONFIRM});
 }
 
 /* A restore has brought the namespaces, and may bring the tokens. */
