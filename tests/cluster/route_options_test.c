@@ -305,6 +305,10 @@ TEST(test_a_new_route_opens_a_protected_path_only_on_request)
         "tool route add n.test web --path /open --compress && "
         "tool route add n.test web --path /open/more");
     expect("status n.test /open; status n.test /open/more", "<200><200>");
+    expect("tool route add n.test web --path /open --basic-auth ann:x",
+           "/open/more has a route of its own without basic_auth");
+    run("tool route add o.test web --path /admin --basic-auth ann:x");
+    expect("tool route add o.test web --path /Admin/users", "protects this path");
 }
 
 TEST(test_adding_an_instance_again_keeps_its_options)

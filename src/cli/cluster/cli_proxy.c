@@ -102,7 +102,7 @@ static bool route_is_same(const struct cli *cli, const json_t *route)
         return cli_number(port, UINT16_MAX, &number) &&
                cli_integer(route, "tcp") == (json_int_t)number;
     return host && strcasecmp(host, cli->arguments[0]) == 0 &&
-           strcmp(cli_string(route, "path"), path ? path : "/") == 0;
+           strcmp(CLI_TEXT(route, "path"), path ? path : "/") == 0;
 }
 
 /* The route of an id; NULL: there is none. */
@@ -239,6 +239,30 @@ static void route_warn(const struct cli *cli, const json_t *before)
                 service, service);
 }
 
+/* Names the routes below this one that lack an access rule that it has just received. Refusing the
+ * rule would leave more open, and those routes may be public on purpose. */
+static void route_warn_open(const struct cli *cli, const json_t *routes, const json_t *body)
+{
+    static const char *const rules[] = {"basic_auth", "allow", "deny"};
+    const char *path = cli->options[OPTION_PATH] ? cli->options[OPTION_PATH] : "/";
+    const json_t *route;
+    size_t at;
+
+    json_array_foreach (routes, at, route) {
+        if (route_is_same(cli, route) ||
+            strcasecmp(CLI_TEXT(route, "host"), cli->arguments[0]) != 0 ||
+            !route_path_matches(slice_text(path), slice_text(CLI_TEXT(route, "path"))))
+            continue;
+        for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++) {
+            const json_t *given = json_object_get(body, rules[i]);
+
+            if (given && !json_is_null(given) && !json_object_get(route, rules[i]))
+                fprintf(stderr, "warning: %s has a route of its own without %s, so it stays open\n",
+                        CLI_TEXT(route, "path"), rules[i]);
+        }
+    }
+}
+
 static int route_check_arguments(const struct cli *cli)
 {
     bool is_redirect = cli->options[OPTION_REDIRECT] != NULL;
@@ -297,6 +321,7 @@ int cli_route_add(struct cli *cli)
     if (code == CLI_DONE) {
         route_warn(cli, route_named(routes, (const char *)id.data));
         route_warn_port(cli);
+        route_warn_open(cli, routes, body);
     }
     return code;
 }

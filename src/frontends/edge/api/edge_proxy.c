@@ -224,13 +224,17 @@ static const char *proxy_clash(const struct route *route)
     return route->burst > 0 && route->rate == 0 ? "burst requires rate" : NULL;
 }
 
-/* Returns whether the path `outer` covers `inner`. */
-static bool proxy_path_covers(struct slice outer, struct slice inner)
+/* Returns whether the path `outer` covers `inner`, optionally for a server that ignores case. */
+static bool proxy_path_covers(struct slice outer, struct slice inner, bool ignores_case)
 {
     struct writer one = writer_local(ROUTE_TEXT_MAX), other = writer_local(ROUTE_TEXT_MAX);
 
     (void)route_path_normalize(outer, false, &one);
     (void)route_path_normalize(inner, false, &other);
+    for (size_t i = 0; ignores_case && i < one.size && i < other.size; i++) {
+        one.data[i] = text_lower(one.data[i]);
+        other.data[i] = text_lower(other.data[i]);
+    }
     return route_path_matches(writer_done(&one), writer_done(&other));
 }
 
@@ -243,7 +247,7 @@ static struct slice proxy_without_dot(struct slice host)
  * counts only if it has the same service, which two sites do not, or if `route` takes over only a
  * path. */
 static const struct catalog_instance *proxy_serving(const struct edge_call *call,
-                                                    const struct route *route)
+                                                    const struct route *route, bool ignores_case)
 {
     const struct catalog *catalog = call->edge->config.catalog;
     const struct catalog_instance *found = NULL;
@@ -256,7 +260,7 @@ static const struct catalog_instance *proxy_serving(const struct edge_call *call
         bool is_same = slice_equal(pattern, host);
         size_t rank = (is_same ? ROUTE_TEXT_MAX + 1 : pattern.size) << 16 | known.path.size;
 
-        if (rank > best && proxy_path_covers(known.path, route->path) &&
+        if (rank > best && proxy_path_covers(known.path, route->path, ignores_case) &&
             (is_same || (route->port == 0 && route->deployment.size == 0 &&
                          route_host_matches(pattern, host) &&
                          (route->path.size > 1 ||
@@ -271,9 +275,9 @@ static const struct catalog_instance *proxy_serving(const struct edge_call *call
 /* Refuses a route that duplicates another one, or that takes over requests from a route with access
  * rules and does not say what becomes of those. */
 static bool proxy_may_take_over(struct edge_call *call, const struct route *route,
-                                const json_t *json)
+                                const json_t *json, bool ignores_case)
 {
-    const struct catalog_instance *other = proxy_serving(call, route);
+    const struct catalog_instance *other = proxy_serving(call, route, ignores_case);
     const char *rule;
     char id[SERVICE_ID_MAX + 1];
     struct route known;
@@ -282,8 +286,9 @@ static bool proxy_may_take_over(struct edge_call *call, const struct route *rout
         return true;
     known = route_read(&other->service);
     edge_text_copy(id, sizeof id, other->id);
-    if (slice_equal(proxy_without_dot(known.host), proxy_without_dot(route->host)) &&
-        proxy_path_covers(route->path, known.path))
+    if (!ignores_case &&
+        slice_equal(proxy_without_dot(known.host), proxy_without_dot(route->host)) &&
+        proxy_path_covers(route->path, known.path, false))
         return edge_refuse(call->fault, PROBLEM_CONFLICT, "the route \"", id,
                            "\" has this host and path: change or remove that route");
     rule = known.users.size > 0 && !json_object_get(json, "basic_auth") ? "basic_auth"
@@ -458,7 +463,8 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
     route_write(&route, &out);
     if (clash)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, clash);
-    if (!proxy_may_take_over(call, &route, given))
+    if (!proxy_may_take_over(call, &route, given, false) ||
+        !proxy_may_take_over(call, &route, given, true))
         return VERDICT_FAULT;
     if (out.is_full)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "a route is limited to 15 KiB");
