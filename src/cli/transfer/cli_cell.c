@@ -3,7 +3,7 @@
  *
  *   JSON value   cell         JSON value   cell
  *   12           12           "12"         "12"
- *   -1           -1           "-1"         '-1
+ *   -1           -1           "-1"         "-1"
  *   null         null         ""           ""
  *   [1,2]        "[1,2]"      "[1,2]"      "'[1,2]"   (only in a field of a document)
  *   "=A1"        '=A1         "'=A1"       ''=A1
@@ -59,7 +59,7 @@ struct slice cli_cell_json(struct slice cell)
 
 void cli_cell_print(struct slice text, enum cli_cell kind, bool is_terminal)
 {
-    bool has_apostrophe = cell_needs_apostrophe(text, kind);
+    bool has_apostrophe = cell_needs_apostrophe(text, kind) && !jsonscan_is_decimal(text);
     bool has_quotes = cell_needs_quotes(text) || (kind != CELL_JSON && !has_apostrophe &&
                                                   jsonscan_is_valid(cli_cell_json(text)));
 

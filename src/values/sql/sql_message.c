@@ -259,7 +259,8 @@ static bool column_is_misread(const struct sql_plan *plan, const struct sql_colu
     if (!(column->seen & (SEEN_IN_HASH | SEEN_QUOTED)))
         return false;
     if (!is_in_hash && !sql_converts_strings(column))
-        return column->uses & USE_NUMBER;
+        return (column->uses & USE_NUMBER) ||
+               ((column->uses & USE_RANGE_OF_TEXT) && !(column->seen & (SEEN_CODE | SEEN_WORDS)));
     if ((column->uses & USE_RANGE_OF_TEXT) ||
         (sql_needs_text(column) && (column->seen & SEEN_NUMBER)))
         return true;
@@ -278,8 +279,10 @@ static bool column_may_be_text(const struct sql_column *column)
         return false;
     if (column->seen & SEEN_IN_HASH)
         return !(column->uses & MAY_NEED_NUMBER);
-    return !(column->uses & USE_ORDER) || (column->uses & (USE_RANGE_OF_TEXT | USE_NEAR_TEXT)) ||
-           (column->seen & (SEEN_CODE | SEEN_WORDS));
+    if (column->seen & (SEEN_CODE | SEEN_WORDS))
+        return true;
+    return !(column->uses & USE_RANGE_OF_TEXT) &&
+           (!(column->uses & USE_ORDER) || (column->uses & USE_NEAR_TEXT));
 }
 
 static bool column_refuse(const struct sql_table *table, const struct sql_column *column,

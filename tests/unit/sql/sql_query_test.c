@@ -844,6 +844,10 @@ TEST(test_numeric_strings_compare_as_numbers)
     expect("SELECT zip FROM t ORDER BY zip", "[['01234'],['09999'],['10115']]");
     expect("SELECT b.p FROM t a JOIN t b ON a.\"to\" = b.key", "[['25.5']]");
     expect_error("SELECT key FROM t WHERE zip > 2000", STATUS_BAD, "unclear", "");
+    expect_error("SELECT key FROM t WHERE p > '100'", STATUS_BAD, "unclear", "");
+    expect_error("SELECT key FROM t WHERE p BETWEEN '5' AND '100' ORDER BY p", STATUS_BAD,
+                 "unclear", "");
+    expect("SELECT zip FROM t WHERE zip > '10000'", "[['10115']]");
     expect_error("SELECT max(x) FROM t", STATUS_BAD, "unclear", "");
     expect_error("SELECT key FROM t WHERE p > 10 OR p = '9'", STATUS_BAD, "unclear", "");
     sql_fixture_close(&fixture);

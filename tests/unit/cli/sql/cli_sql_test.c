@@ -70,8 +70,8 @@ TEST(test_csv)
           "[\"'a\"]\n"
           "[\"[1]\"]\n" DONE,
           "sql", "SELECT 1", "-o", "csv");
-    assert_string_equal(result.out,
-                        "a\n\"\"\n\"12\"\n'-1\n'+\n'@a\n\"'\ta\"\n\"'\ra\"\n''=a\n'a\n\"[1]\"\n");
+    assert_string_equal(
+        result.out, "a\n\"\"\n\"12\"\n\"-1\"\n'+\n'@a\n\"'\ta\"\n\"'\ra\"\n''=a\n'a\n\"[1]\"\n");
 }
 
 TEST(test_invalid_arguments)
