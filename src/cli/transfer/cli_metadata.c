@@ -473,7 +473,7 @@ int cli_metadata_restore(const struct cli *cli, const json_t *saved, bool gives_
     metadata_report(json_object_get(saved, OMITTED),
                     "warning: the backup is not encrypted, so it lacks these secrets:",
                     "create new ones with `token add`, `s3 key add`, `app rotate`, `cert add` and "
-                    "`route add`; until then, these routes accept no password");
+                    "`route add`; until then, a route that lacks its passwords admits nobody");
     return code == CLI_DONE && job.failed > 0
                ? cli_fail(CLI_PARTIAL, "remove the causes above, and restore again",
                           "all keys were restored, but %u other items were not", job.failed)

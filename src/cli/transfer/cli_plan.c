@@ -114,6 +114,10 @@ static int plan_key(const struct cli *cli, const json_t *old, json_t *plan)
                         "%s has another key than the plan; nothing was changed", saved);
     if (key.bytes)
         return cli_secret_commit();
+    if (cli_string(old, "key") && isatty(STDOUT_FILENO)) {
+        fputs("the plan keeps its key; --save FILE writes it\n", stderr);
+        return CLI_DONE;
+    }
     if (puts(hex) < 0 || cli_secret_commit() != CLI_DONE || ferror(stdout))
         return cli_fail(CLI_FAILURE, NULL, "cannot print the key; nothing was changed");
     fputs("keep this key outside the cluster: no backup can be restored without it\n", stderr);

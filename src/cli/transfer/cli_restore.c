@@ -24,6 +24,7 @@ struct restore {
     bool is_foreign;   /* the archive is from another cluster */
     bool gives_access; /* credentials, routes and the rules of buckets may come back */
     json_t *empty;     /* the set of the archive's namespaces that had no keys here; or NULL */
+    json_t *reset;     /* the settings that were given to unused Redis databases */
     json_t *kept_keys;
     json_t *metadata; /* the lists of the METADATA blocks */
     json_t *existing; /* the settings that the cluster's namespaces had before, by their names */
@@ -245,6 +246,12 @@ static int restore_reset_databases(const struct restore *restore)
         if (!json_object_get(own, "conflict"))
             (void)json_object_set_new(own, "conflict", json_string(usual ? usual : "siblings"));
         code = cli_settings_set(restore->cli, list, name, true);
+        (void)json_array_extend(restore->reset, list);
+        if (code == CLI_DONE && !cli_has_text(own, "conflict", "strong"))
+            fprintf(stderr,
+                    "note: the Redis database %s is now eventual, as in the backup; see "
+                    "`gossamer namespaces convert`\n",
+                    name);
     }
     return code;
 }
@@ -450,8 +457,9 @@ static int restore_rows(struct restore *restore, struct chain_reader *chain)
         restore_warn_of_locks(restore, settings);
     if (code == CLI_DONE && restore->flow.name.size == 0)
         code = cli_settings_lock(restore->cli, settings, ns);
+    (void)json_array_extend(restore->reset, settings);
     if (code == CLI_DONE && replaces_settings)
-        code = cli_settings_warn_unsaved(restore->cli, settings, ns);
+        code = cli_settings_warn_unsaved(restore->cli, restore->reset, ns);
     json_decref(settings);
     return code;
 }
@@ -542,6 +550,7 @@ int cli_restore(struct cli *cli)
                               .metadata = json_object(),
                               .existing = json_object(),
                               .left_out = json_object(),
+                              .reset = json_array(),
                               .kept_keys = json_array()};
     struct chain_reader chain = {0};
     int code;
@@ -575,6 +584,7 @@ int cli_restore(struct cli *cli)
     json_decref(restore.source.header);
     buffer_close(&restore.seeded.sketches);
     json_decref(restore.kept_keys);
+    json_decref(restore.reset);
     json_decref(restore.metadata);
     json_decref(restore.existing);
     json_decref(restore.left_out);

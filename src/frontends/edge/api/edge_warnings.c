@@ -105,14 +105,16 @@ static void warnings_routes(json_t *warnings, const struct catalog *catalog)
         const struct catalog_instance *route = catalog_route(catalog, i);
         struct slice name = route->service.name;
         uint32_t at = catalog_first(catalog, name);
+        struct service_load load = catalog_load_of(catalog, name, &at);
 
-        if (name.data[0] != '_' &&
-            (at == catalog_count(catalog) ||
-             service_name_compare(catalog_at(catalog, at)->service.name, name) != 0))
+        if (name.data[0] != '_' && load.healthy == 0)
             edge_warnings_add(warnings, "route-unserved",
-                              "register one with `gossamer service add`, or remove the route",
-                              "the route %.*s leads to the service %.*s, which has no instances",
-                              TEXT_OF(route->id), TEXT_OF(name));
+                              load.instances > 0
+                                  ? "`gossamer services NAME` shows their state"
+                                  : "register one with `gossamer service add`, or remove the route",
+                              "the route %.*s leads to the service %.*s, which has no instances%s",
+                              TEXT_OF(route->id), TEXT_OF(name),
+                              load.instances > 0 ? " that take requests" : "");
     }
 }
 
@@ -137,5 +139,5 @@ void edge_warnings_collect(json_t *warnings, const struct edge *edge,
     (void)json_array_extend(warnings, survey->warnings);
     if (survey->is_partial)
         edge_warnings_add(warnings, "cron-unchecked", "see `gossamer cron list`",
-                          "some scheduled jobs could not be read");
+                          "this peer could not check whether a scheduled job is late");
 }
