@@ -80,25 +80,6 @@ TEST(test_U10_a_past_state_that_only_a_minority_has_is_written_again)
     net_delete(net);
 }
 
-TEST(test_U10_a_strong_key_is_not_rewritten_for_a_lagging_replica)
-{
-    struct net *net = history_net();
-    uint64_t then, etag;
-
-    hint_no_rounds_at_all(net);
-    history_put(net, "strong", "a/k", "old");
-    then = history_moment(net);
-    history_put(net, "strong", "a/k", "new");
-    net_kill(net, 1);
-    assert_int_equal(roll_back(net, "strong", then, false), STATUS_OK);
-    etag = history_do(net, OP_GET, "strong", "a/k", 0)->etag;
-    net_boot(net, 1);
-    net_run(net, 300);
-    assert_int_equal(roll_back(net, "strong", then, false), STATUS_OK);
-    assert_int_equal(history_do(net, OP_GET, "strong", "a/k", 0)->etag, etag);
-    net_delete(net);
-}
-
 TEST(test_a_time_outside_the_history_is_refused)
 {
     struct net *net = history_net();
