@@ -59,7 +59,7 @@ int __wrap_curl_easy_perform(void *curl)
 static void fuzz_variables(struct slice input)
 {
     const struct apply apply = {.cli = &cli, .path = "file"};
-    struct apply_place place = {1, input.size & 1, input.size & 2};
+    struct apply_place place = {1, input.size & 1};
     struct writer escaped = writer_local(2 * TEXT_MAX);
     json_auto_t *expanded = NULL, *literal = NULL;
 
