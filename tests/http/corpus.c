@@ -182,8 +182,8 @@ static void run_fill_family(struct result *result, const struct result_item item
     static const struct result_space space = {
         .name = {.data = (const uint8_t *)"app", .size = 3},
         .own = {.set = SPACE_CONFLICT, .conflict = CONFLICT_LWW},
-        .full = {SPACE_ALL, 3, 2, CONFLICT_LWW, 0, BALANCE_HCL, SLOPPY_NO, EVICTION_NONE, 1000,
-                 0, PLACEMENT_SPREAD, false},
+        .full = {SPACE_ALL, 3, 2, CONFLICT_LWW, 0, BALANCE_HCL, SLOPPY_NO, EVICTION_NONE, 1000, 0,
+                 PLACEMENT_SPREAD, false},
         .used = 990};
     static const struct result_job job = {.kind = JOB_DELETE,
                                           .name = {6, "peer-1"},

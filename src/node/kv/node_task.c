@@ -226,39 +226,46 @@ static bool finish_may_misjudge(struct node *node, const struct node_task *task,
            node_clock_may_misjudge(node, &node->object_c, task->op.consistency);
 }
 
-void node_request_finish(struct node *node, struct node_task *task,
-                         const struct node_outcome *outcome)
+/* Corrects an outcome for what earlier attempts may have stored. */
+static void finish_weigh_attempts(const struct node_task *task, struct node_outcome *kept)
 {
-    struct node_outcome kept = *outcome;
     /* An owner has not replied to an earlier attempt of this eventual write. */
     bool was_forwarded =
         task->away.tries > task->away.declines && node_op_is_eventual_write(&task->op);
     bool has_tried = (task->coord.was_sent || was_forwarded) &&
                      !(node_op_is_direct(&task->op) && task->coord.is_decided);
 
+    kept->is_repeat |= was_forwarded && task->op.idempotency.size == 0;
+    /* An earlier attempt, here or at another owner, may have been stored, and may have made the
+     * condition fail. A Paxos round would have recognized that attempt by its name. */
+    if (kept->status == STATUS_PRECONDITION &&
+        (kept->is_repeat ||
+         ((has_tried || kept->outcome == OUTCOME_UNKNOWN) && node_op_is_eventual_write(&task->op))))
+        *kept = (struct node_outcome){
+            .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN, .is_final = true};
+    if (has_tried && kept->status != STATUS_OK && kept->status != STATUS_PRECONDITION &&
+        kept->outcome == OUTCOME_NOT_STORED)
+        kept->outcome = OUTCOME_UNKNOWN;
+    /* The client must not repeat such a write either, but read the key. */
+    kept->is_final |= kept->outcome == OUTCOME_UNKNOWN && node_ballot_is_needed(&task->op) &&
+                      !node_idempotency_may_repeat(&task->op);
+    /* A declined request falls back to two-phase commit, unless an earlier attempt may have run. */
+    if (task->kind == TASK_CLIENT && node_op_is_direct(&task->op) &&
+        kept->status == STATUS_UNSUPPORTED && kept->outcome == OUTCOME_UNKNOWN)
+        kept->status = STATUS_DEADLINE;
+}
+
+void node_request_finish(struct node *node, struct node_task *task,
+                         const struct node_outcome *outcome)
+{
+    struct node_outcome kept = *outcome;
+
     node_ballot_leave(node, task);
     if (kept.status == STATUS_DEADLINE && task->retry.was_unreachable)
         kept.status = STATUS_UNREACHABLE; /* the cause, rather than the end of the last attempt */
     if (finish_may_misjudge(node, task, &kept))
         kept = (struct node_outcome){.status = STATUS_UNREACHABLE};
-    kept.is_repeat |= was_forwarded && task->op.idempotency.size == 0;
-    /* An earlier attempt, here or at another owner, may have been stored, and may have made the
-     * condition fail. A Paxos round would have recognized that attempt by its name. */
-    if (kept.status == STATUS_PRECONDITION &&
-        (kept.is_repeat ||
-         ((has_tried || kept.outcome == OUTCOME_UNKNOWN) && node_op_is_eventual_write(&task->op))))
-        kept = (struct node_outcome){
-            .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN, .is_final = true};
-    if (has_tried && kept.status != STATUS_OK && kept.status != STATUS_PRECONDITION &&
-        kept.outcome == OUTCOME_NOT_STORED)
-        kept.outcome = OUTCOME_UNKNOWN;
-    /* The client must not repeat such a write either, but read the key. */
-    kept.is_final |= kept.outcome == OUTCOME_UNKNOWN && node_ballot_is_needed(&task->op) &&
-                     !node_idempotency_may_repeat(&task->op);
-    /* A declined request falls back to two-phase commit, unless an earlier attempt may have run. */
-    if (task->kind == TASK_CLIENT && node_op_is_direct(&task->op) &&
-        kept.status == STATUS_UNSUPPORTED && kept.outcome == OUTCOME_UNKNOWN)
-        kept.status = STATUS_DEADLINE;
+    finish_weigh_attempts(task, &kept);
     if (task->kind == TASK_RECORD) {
         task->done(node, task, &kept);
         return;

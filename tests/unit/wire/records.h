@@ -84,7 +84,7 @@ static inline struct space_record record_space(void)
         .name_size = 8,
         .name = "carts.v2",
         .settings = {SPACE_ALL, 5, 1, CONFLICT_LWW, 0x0102030405, BALANCE_KEY_HASH, SLOPPY_YES,
-                     EVICTION_NONE, 0x3132333435363738, PLACEMENT_UNSET, false},
+                     EVICTION_NONE, 0x3132333435363738, 0, PLACEMENT_UNSET, false},
         .stamp = 0x7172737475767778,
         .by = 0x4142434445464748,
     };

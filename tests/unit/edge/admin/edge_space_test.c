@@ -116,7 +116,7 @@ TEST(test_what_means_nothing_is_refused)
 static const struct result_space app = {
     .name = {(const uint8_t *)"app", 3},
     .own = {.set = SPACE_TTL | SPACE_CONFLICT, .conflict = CONFLICT_LWW, .ttl_ms = 5400000},
-    .full = {SPACE_ALL, 3, 2, CONFLICT_LWW, 5400000, BALANCE_HCL, SLOPPY_NO, EVICTION_NONE, 1000,
+    .full = {SPACE_ALL, 3, 2, CONFLICT_LWW, 5400000, BALANCE_HCL, SLOPPY_NO, EVICTION_NONE, 1000, 0,
              PLACEMENT_UNSET, false},
     .used = 999};
 
