@@ -21,7 +21,7 @@ expect(existing.sort(), ["constructor", ...Object.keys(members)].sort());
 await store.delete("key");
 expect<boolean>(await store.create("key", new Blob(["first"]), { ttl: "1h" }), true);
 expect<number>((await store.add("count")) + 1, await store.add("count"));
-for await (const item of store.items()) expect<[string, string]>(item, ["key", "first"]);
+for await (const item of store.items("k")) expect<[string, string]>(item, ["key", "first"]);
 for await (const [, value] of store.watch()) {
   if (value === "first!") break; // arrives through the stream, which is a separate request
   if (value === "first") expect<string>(await store.change("key", (old) => `${old}!`), "first!");
