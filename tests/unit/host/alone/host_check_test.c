@@ -519,6 +519,7 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
     (void)found;
     sem_post(&is_asked);
     sem_wait(&answered_already);
+    sem_post(&answered_already); /* for the next lookup */
     return EAI_AGAIN;
 }
 
@@ -533,11 +534,13 @@ TEST(test_a_silent_name_server_does_not_hold_the_loop)
     world_open(&world);
     assert_int_equal(gethostname(target + 7, sizeof target - 8), 0);
     effect.check.target = slice_text(target);
-    effect.check.timeout_ms = 1;
-    host_check_begin(world.checks, &effect, SLICE_NONE);
-    ev_run(world.loop, 0);
-    assert_int_equal(world.health, HEALTH_CRITICAL);
+    /* On a busy machine, a short timeout can pass before the lookup begins. */
+    for (effect.check.timeout_ms = 1; sem_trywait(&is_asked) != 0; effect.check.timeout_ms *= 2) {
+        assert_true(effect.check.timeout_ms < 60000);
+        host_check_begin(world.checks, &effect, SLICE_NONE);
+        ev_run(world.loop, 0);
+        assert_int_equal(world.health, HEALTH_CRITICAL);
+    }
     world_close(&world);
-    sem_wait(&is_asked);
     sem_post(&answered_already);
 }
