@@ -212,8 +212,8 @@ void node_replica_merge(struct node *node, struct node_task *task, enum status s
 /* --- node_serve.c */
 
 /* Another edge forwards an operation to us. */
-void node_forward_arrived(struct node *node, const struct node_link *link,
-                          const struct frame *frame, const struct message *message);
+void node_forward_arrived(struct node *node, struct node_link *link, const struct frame *frame,
+                          const struct message *message);
 
 /* --- node_session.c */
 

@@ -15,17 +15,17 @@ static void forward_came_late(struct node *node, uint64_t peer, const struct fra
     node_send_reply(node, peer, frame->request, &late);
 }
 
-void node_forward_arrived(struct node *node, const struct node_link *link,
-                          const struct frame *frame, const struct message *message)
+void node_forward_arrived(struct node *node, struct node_link *link, const struct frame *frame,
+                          const struct message *message)
 {
     struct frame timed = *frame;
-    int32_t left = node_late_left(&link->late, frame->deadline_ms);
+    int32_t left = frame->deadline_ms ? node_late_left(&link->late, frame->deadline_ms) : 0;
 
     if (frame->deadline_ms != 0 && left <= 0) {
         forward_came_late(node, link->peer, frame, -left);
         return;
     }
-    timed.deadline_ms = frame->deadline_ms ? (uint32_t)left : 0;
+    timed.deadline_ms = (uint32_t)left;
     node_task_asked(node, link->peer, &timed, message);
 }
 

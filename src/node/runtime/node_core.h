@@ -216,7 +216,7 @@ void node_lack_none(struct node *node);
 /* Spells a moment of our clock for a frame, never 0. */
 uint32_t node_late_spell(instant deadline);
 /* What is left at the sender of such a moment: ms, 0 or less when it has passed. */
-int32_t node_late_left(const struct node_late *late, uint32_t deadline_ms);
+int32_t node_late_left(struct node_late *late, uint32_t deadline_ms);
 
 /* --- node_layout.c */
 

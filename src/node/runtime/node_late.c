@@ -1,48 +1,31 @@
-/* node_late.c: how late is what a link brings? Every record tells when it left, by the sender's
- * clock. The distance of the two clocks is not known, but the least of what was seen is near it;
- * what a record took above that it was late: on the way, in a buffer, or because this very process
- * stood still. The first record answers words of ours, so it left after those had come: with that
- * as the first "least" even it cannot be late unseen.
+/* node_late.c: estimates how late the records of a link are. Each has its send time, by the
+ * sender's clock. The offset between the clocks is unknown, but the smallest gap between sending
+ * and receiving is close to it. The rest of a gap is delay: in the network, in a buffer, or because
+ * this process was paused. The first record answers a message of ours, which bounds its delay too.
  *
- * A least holds for one to two stretches of WINDOW, and for RECORDS records each: clocks that were
- * set, or a machine that slept, are forgotten soon, and a pause of ours however long takes away
- * nothing, for it brings no record. */
+ * The estimate of the offset rises only by the drift of the clocks. Larger gaps prove nothing,
+ * however long they last, because they may all be delays. If the sender's clock has really stopped
+ * for a while, all requests seem late. The link is then closed, and the next one measures again. */
 #include "node_late.h"
 
-#define WINDOW_US INSTANT_S(10)
-#define RECORDS 8u
-
-/* The distance can have grown so far since. */
-static uint64_t late_now(const struct node_late *late, const struct node_least *least, instant now)
-{
-    return least->gap + (now - least->at) * late->drift / 1000u;
-}
+#define LASTING_US INSTANT_S(10)
 
 void node_late_heard(struct node_late *late, instant now, uint64_t sent)
 {
-    struct node_least seen = {.gap = now - sent, .at = now};
-    uint64_t least, before;
-    int64_t above;
+    int64_t delay;
 
     if (!late->is_known) {
         late->is_known = true;
-        late->turned = now;
-        late->least[0] = late->least[1] = (struct node_least){late->asked - sent, late->asked};
+        late->gap = late->asked - sent;
+        late->gap_at = late->asked;
     }
-    if (++late->records > RECORDS && now - late->turned >= WINDOW_US) {
-        late->least[1] = late->least[0];
-        late->least[0] = seen;
-        late->turned = now;
-        late->records = 0;
+    delay = (int64_t)(now - sent - late->gap - (now - late->gap_at) * late->drift / 1000u);
+    if (delay <= 0) {
+        late->gap = now - sent;
+        late->gap_at = now;
     }
-    least = late_now(late, &late->least[0], now);
-    before = late_now(late, &late->least[1], now);
-    if ((int64_t)(seen.gap - least) <= 0)
-        late->least[0] = seen;
-    if ((int64_t)(before - least) < 0)
-        least = before;
-    above = (int64_t)(seen.gap - least);
-    late->there = sent + (above > 0 ? (uint64_t)above : 0);
+    late->there = sent + (delay > 0 ? (uint64_t)delay : 0);
+    late->heard = now;
 }
 
 uint32_t node_late_spell(instant deadline)
@@ -52,7 +35,12 @@ uint32_t node_late_spell(instant deadline)
     return ms ? ms : 1;
 }
 
-int32_t node_late_left(const struct node_late *late, uint32_t deadline_ms)
+int32_t node_late_left(struct node_late *late, uint32_t deadline_ms)
 {
-    return (int32_t)(deadline_ms - (uint32_t)((late->there + 999u) / 1000u));
+    int32_t left = (int32_t)(deadline_ms - (uint32_t)((late->there + 999u) / 1000u));
+
+    if (left > 0 || late->refused_since == 0)
+        late->refused_since = left > 0 ? 0 : late->heard;
+    late->is_lasting = left <= 0 && late->heard - late->refused_since >= LASTING_US;
+    return left;
 }

@@ -10,20 +10,16 @@
 
 #include "types.h"
 
-/* The least distance seen, and when. Clocks run apart since. */
-struct node_least {
-    uint64_t gap; /* our clock less the sender's, modulo 2^64 */
-    instant at;
-};
-
 struct node_late {
-    uint32_t drift;             /* how far clocks run apart: per thousand */
-    bool is_known;              /* a record has come */
-    instant asked;              /* when the words left that the first record answers */
-    struct node_least least[2]; /* of this stretch of time, and of the one before */
-    instant turned;             /* when this stretch began */
-    uint32_t records;           /* in it */
-    uint64_t there;             /* the sender's clock by now, or later: us */
+    uint32_t drift;        /* how far clocks run apart: per thousand */
+    bool is_known;         /* a record has come */
+    instant asked;         /* when the words left that the first record answers */
+    uint64_t gap;          /* the smallest: our clock minus the sender's, modulo 2^64 */
+    instant gap_at;        /* when it was seen */
+    instant heard;         /* when the last record came */
+    instant refused_since; /* all requests have been late since then; 0: the last one was not */
+    bool is_lasting;       /* for so long that the link must be replaced */
+    uint64_t there;        /* the sender's clock by now, or later: us */
 };
 
 #endif

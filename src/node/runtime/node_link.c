@@ -317,6 +317,8 @@ static enum status link_record(struct node *node, struct node_link *link, struct
         body = read_slice(&in, frame.length);
         status = in.is_bad ? STATUS_BAD : link_frame(node, link, &frame, body);
     }
+    if (status == STATUS_OK && link_is(link, id) && link->late.is_lasting)
+        status = STATUS_DEADLINE;
     return in.is_bad ? STATUS_BAD : status;
 }
 

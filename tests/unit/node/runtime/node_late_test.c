@@ -66,18 +66,29 @@ TEST(test_clocks_that_run_apart_are_no_lateness)
     }
 }
 
-/* The sender's machine slept: its clock stood while ours went on. Records are held to be late, and
- * soon not any more. */
-TEST(test_a_clock_that_was_set_back_is_learnt)
+/* A process that is mostly paused reads nothing but backlogs. */
+TEST(test_D11_a_delay_that_lasts_is_not_taken_for_the_offset)
 {
     struct node_late late = begun(0);
-    instant now = INSTANT_S(1);
 
-    assert_int_equal(lateness(&late, now, now), 0);
-    assert_true(lateness(&late, now - INSTANT_S(60), now) > INSTANT_S(59));
-    for (; now < INSTANT_S(40); now += INSTANT_MS(500))
-        (void)lateness(&late, now - INSTANT_S(60), now);
-    assert_int_equal(lateness(&late, now - INSTANT_S(60), now), 0);
+    for (instant now = INSTANT_S(3); now < INSTANT_S(60); now += INSTANT_MS(100))
+        assert_true(lateness(&late, now - INSTANT_S(2), now) > INSTANT_MS(1900));
+}
+
+/* The sender's machine was suspended, so its clock is now a minute behind. */
+TEST(test_a_link_is_replaced_if_all_its_requests_are_late)
+{
+    struct node_late late = begun(0);
+
+    for (instant now = INSTANT_S(61); now < INSTANT_S(80); now += INSTANT_S(1)) {
+        instant sent = now - INSTANT_S(60);
+
+        (void)lateness(&late, sent, now);
+        assert_true(node_late_left(&late, node_late_spell(THERE + sent + INSTANT_S(1))) < 0);
+        assert_int_equal(late.is_lasting, now >= INSTANT_S(71));
+    }
+    assert_true(node_late_left(&late, node_late_spell(THERE + INSTANT_S(90))) > 0);
+    assert_false(late.is_lasting);
 }
 
 TEST(test_deadlines_are_moments_of_the_senders_clock)
