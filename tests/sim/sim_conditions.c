@@ -128,7 +128,7 @@ static void race_act(struct sim *sim, const struct sim_event *event)
     struct event request = {.kind = EVENT_REQUEST};
     char name[16];
 
-    if (!sim->is_faulty && !sim->are_clients_on)
+    if (!sim->is_faulty && !sim->are_clients_on && race->won >= RACE_KEYS)
         return;
     race_later(sim, event->node);
     if (racer->open || !peer || (racer->number == 0 && race->count + RACERS >= RACE_WRITES))

@@ -87,6 +87,9 @@ void sim_replay_arrived(struct sim *sim, const struct sim_event *event)
         replay->credit[event->address.port - FALSE_PORTS] = event->bytes.size;
     if (!replay->is_recording || replay->count == replay->limit)
         return;
+    /* A packet whose version is damaged looks like one of another release, which is reported. */
+    if (event->bytes.size > 0 && (event->bytes.data[0] & 0x3F) != PEER_PROTOCOL)
+        return;
     packet = &replay->packets[replay->count++];
     *packet = (struct replay_packet){
         .from = event->address, .to = event->node, .size = (uint32_t)event->bytes.size};
