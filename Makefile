@@ -42,6 +42,9 @@ ROOMS ?= $(CORE_ROOMS)
 # A module is a folder of src, or of one of these groups.
 GROUPS := mesh replica values flows frontends
 module_folder = $(wildcard src/$(1) $(GROUPS:%=src/%/$(1)))
+# The protocols that build on the module edge are linked as a part of it.
+EDGE_PROTOCOLS := $(filter-out $(CORE_ROOMS:%=src/frontends/%),$(wildcard src/frontends/*))
+EDGE_INCLUDES := -Isrc/frontends -Isrc/frontends/edge
 FLAVOR := $(if $(filter 0,$(SAN)),release,asan)
 # The directory of the programs that the tests of real peers run.
 TESTED := $(BUILD)/$(FLAVOR)
@@ -118,7 +121,8 @@ LINK_trial := $(LINK_release)
 LINK_lto := $(LINK_hardened) $(if $(LTO),-flto=auto $(FLAGS_lto))
 # Only tests may include the headers of tests/lib. The private headers of a module are also visible to
 # its unit tests and its subfolders.
-extra_flags = $(foreach d,src/node src/frontends/edge src/host src/cli,$(if $(filter $(d)/%,$(1)),-I$(d))) \
+extra_flags = $(foreach d,src/node src/host src/cli src/values/redis,$(if $(filter $(d)/%,$(1)),-I$(d))) \
+	$(if $(filter src/frontends/edge/% $(EDGE_PROTOCOLS:=/%) tests/unit/edge/%,$(1)),$(EDGE_INCLUDES)) \
 	$(if $(filter tests/%,$(1)),-Itests/lib) \
 	$(if $(filter tests/unit/%,$(1)),$(foreach m,$(word 3,$(subst /, ,$(1))),-I$(call module_folder,$(m)) -Itests/unit/$(m))) \
 	$(if $(filter tests/store/%,$(1)),-Isrc/host)
@@ -158,7 +162,8 @@ CLANG_FORMAT := CLANG_FORMAT=$(abspath $(TOOLS))/bin/clang-format
 TEST_TOOLS := $(TOOLS)/installed $(TOOLS)/bin/promtool
 
 # ---------------------------------------------------------------- files
-core_sources = $(foreach d,$(foreach r,$(ROOMS),$(call module_folder,$(r))),$(wildcard $(d)/*.c $(d)/*/*.c))
+core_sources = $(foreach d,$(foreach r,$(ROOMS),$(call module_folder,$(r))) $(if $(filter edge,$(ROOMS)),$(EDGE_PROTOCOLS)),\
+	$(wildcard $(d)/*.c $(d)/*/*.c))
 objects = $(patsubst %.c,$(BUILD)/$(1)/obj/%.o,$(2))
 CORE_SOURCES := $(core_sources)
 LLHTTP_SOURCES := $(if $(filter edge,$(ROOMS)),$(LLHTTP_FILES))

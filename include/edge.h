@@ -201,7 +201,6 @@ struct edge_config {
     edge_ns_test *ordered;       /* the namespace is strong; NULL: none is */
     edge_ns_test *together;      /* it has placement=together; NULL: none has */
     edge_ns_test *awaited;       /* it is about to become strong (resp.conflict); NULL: never */
-    edge_ns_test *batches;       /* the peer can run local batches (txn.h) in it; NULL: never */
     edge_ns_test *full;          /* its quota has no space for another key; NULL: never */
     edge_bucket_of *bucket;      /* NULL: no namespace is a bucket */
     edge_quota_of *quota;        /* NULL: no namespace has one */
@@ -310,9 +309,6 @@ void edge_conn_break(struct edge_conn *conn);
  * answers the requests that do not need the core. The slices of the op may point into the input, so
  * they are valid only until the next edge_conn_next or edge_conn_receive. */
 bool edge_conn_next(struct edge_conn *conn, struct op *op, uint32_t *slot);
-/* edge_conn_may_pause returns whether the driver may delay the next ops of a long request until a
- * later loop iteration, as it does after an OP_PAUSE. */
-bool edge_conn_may_pause(const struct edge_conn *conn);
 /* edge_conn_is_uploading returns whether the input continues the upload of a file. */
 bool edge_conn_is_uploading(const struct edge_conn *conn);
 /* edge_conn_is_polling returns whether the op of a slot is a read that precedes a long wait. */

@@ -16,8 +16,9 @@ enum edit_kind {
     EDIT_IF_EXISTS = 5,   /* The key exists. With NX: it does not. */
     EDIT_IF_REVISION = 6, /* The key's revision is `number`; 0 if it was never written. */
     /* Commands of the value type. The answer is the text of their reply. */
-    EDIT_CALL = 7,     /* Runs the command `text`. Unless 0, `number` seeds its random choices. */
-    EDIT_SCRIPT = 8,   /* Runs the script `text`. Answers NOT_LOCAL if it needs other keys. */
+    EDIT_CALL = 7, /* Runs the command `text`. Unless 0, `number` seeds its random choices. */
+    /* Answers with an edit_value. It has no body with NX, or if the revision is `number`. */
+    EDIT_EXPORT = 8,
     EDIT_ROLLBACK = 9, /* Discards the changes so far, and keeps their answers. */
     EDIT_CLOCK = 10,   /* Sets the wall clock and the random seed to `number` ms. */
     /* A condition: the previous command replied `text`, or with NX anything but an error. If it is
@@ -27,7 +28,8 @@ enum edit_kind {
     EDIT_META = 12,
     /* Removes the parts of the value that have expired. Answers with value_ops.next_expiry. */
     EDIT_EXPIRE = 13,
-    EDIT_KINDS = 14,
+    EDIT_IMPORT = 14, /* Replaces the value by the edit_value `text`, which has no chunks. */
+    EDIT_KINDS = 15,
 };
 
 #define EDIT_HOLD_MS 60000u /* for which WATCH keeps the tombstone of an absent key */
@@ -59,8 +61,7 @@ enum edit_answer_kind {
     ANSWER_NOTHING,
     ANSWER_NUMBER,
     ANSWER_TEXT,
-    ANSWER_STOP,      /* a condition is false */
-    ANSWER_NOT_LOCAL, /* the script must run at the client's peer */
+    ANSWER_STOP, /* a condition is false */
     ANSWER_KINDS,
 };
 struct edit_answer {
@@ -68,6 +69,16 @@ struct edit_answer {
     int64_t number;
     struct slice text;
 };
+
+/* A key as EDIT_EXPORT describes it. */
+struct edit_value {
+    uint64_t revision;
+    uint8_t kind;  /* enum crdt_kind, or 0 if the key has no value */
+    bool has_body; /* the following fields are present */
+    uint64_t expires;
+    struct slice meta, body;
+};
+#define EDIT_VALUE_SIZE 20u /* bytes of an encoded one without `meta` and `body` */
 
 #define EDIT_STEP_SIZE 15 /* bytes of an encoded step without its text */
 #define EDIT_ANSWER_SIZE 9
@@ -80,5 +91,8 @@ bool edit_append(struct buffer *steps, const struct edit_step *step);
 /* edit_put_answer and edit_take_answer do the same with answers. */
 void edit_put_answer(struct writer *out, const struct edit_answer *answer);
 struct edit_answer edit_take_answer(struct reader *in);
+/* edit_put_value encodes a key. edit_take_value decodes one, or returns false. */
+void edit_put_value(struct writer *out, const struct edit_value *value);
+bool edit_take_value(struct slice bytes, struct edit_value *value);
 
 #endif

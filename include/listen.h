@@ -53,6 +53,7 @@ struct result_heard {
     enum listen_kind kind; /* of what it listens to */
     struct slice channel, body;
     struct slice pattern; /* PATTERN: the one that fits */
+    uint64_t revision;    /* KEYS: of a strong key that has not expired; otherwise 0 */
 };
 
 /* Somebody listens to it. */

@@ -16,9 +16,6 @@ enum metric {
 
 struct metrics {
     uint64_t values[METRIC_COUNT];
-    /* The commands of single-key scripts, by redis_command_name. The node counts those that it has
-     * run, and the front end those that it has added to its statistics. */
-    uint64_t script_calls[RESP_COMMANDS_MAX];
 };
 
 /* metric_add raises a counter or gauge by `amount`. */

@@ -121,8 +121,6 @@ bool node_may_store(const struct node *node, struct slice ns);
 /* node_is_unused returns whether this peer has no row and knows no other member. Its first row
  * would keep it from joining another cluster. */
 bool node_is_unused(const struct node *node);
-/* node_takes_batches returns whether the node can run local batches (txn.h) in a namespace now. */
-bool node_takes_batches(struct node *node, struct slice ns);
 /* node_is_out_of_quota returns whether a namespace has no space for another key, and cannot evict.
  */
 bool node_is_out_of_quota(const struct node *node, struct slice ns);

@@ -101,7 +101,7 @@ enum op_kind {
     OP_KEYS = 28,   /* one step of a rotation of the cluster keys (keys, keys) */
     OP_INVITE = 29, /* creates an invite (invite, invite) */
     OP_TOKENS = 30, /* lists, creates or revokes API tokens (tokens, tokens) */
-    /* A script has used up its time slice. Any result will do, but the driver should let other work
+    /* Does nothing. Any result will do, but the driver should let other work
      * run, and set the wall clock, before it takes this client's next request. A node that does not
      * know the time also asks other peers for it. (-, -) */
     OP_PAUSE = 45,
@@ -110,8 +110,11 @@ enum op_kind {
     /* Returns the records about backups, after it has replaced one if `is_write`. (backups,
        backups) */
     OP_BACKUPS = 54,
+    /* Runs a program of the value type (value_type.h) at this peer, in any strong namespace. The
+     * only value of the result is its reply. (program, -) */
+    OP_PROGRAM = 55,
 };
-#define OP_KINDS (OP_BACKUPS + 1)
+#define OP_KINDS (OP_PROGRAM + 1)
 
 /* The type of a value, numbered as enum crdt_kind. */
 enum value_type {
@@ -275,11 +278,11 @@ struct op_kv {
         bool is_foreign; /* as in struct op_restore */
     } archived;          /* the value of an UPDATE_RESTORE */
     struct {
-        uint8_t script;   /* enum script_step (txn.h) */
+        uint64_t resumes; /* result.lock of a transaction whose locks it takes over, if it can */
+        /* If a condition is false, it keeps its locks, and sets result.lock. If it commits, the
+         * answer of each key is its new revision as a u64, or 0 if that is unknown. */
+        bool holds_locks;
         bool is_drop;     /* it only deletes keys, and writes no transaction record */
-        bool is_optional; /* it fails with CONFLICT if separate writes would be better */
-        bool is_local;    /* it is a local batch of pipelined writes */
-        bool locks_reads; /* SCRIPT_COMMIT: it locks its keys even if it only reads */
         bool will_take;   /* with wait_ms: the client will consume what it waits for */
     } txn;                /* an UPDATE_TXN from a client */
     struct dot version;   /* PAST_VERSION: the id in a struct result_version */
@@ -334,9 +337,10 @@ struct op_list {
     bool is_snapshot;
     /* The items may have only their keys. The last one of a truncated page may be a tombstone. */
     bool is_names_only;
-    bool marks_empty; /* a set or map without elements is listed as a tombstone */
-    bool is_raw;      /* with op.at: the heads, with `is_apart` for those that must be read */
-    bool is_count;    /* a snapshot only counts the keys, and has no limit */
+    bool is_unconfirmed; /* with that: a sequencer need not confirm its role with a quorum */
+    bool marks_empty;    /* a set or map without elements is listed as a tombstone */
+    bool is_raw;         /* with op.at: the heads, with `is_apart` for those that must be read */
+    bool is_count;       /* a snapshot only counts the keys, and has no limit */
     /* Also lists the strong keys that only appear absent: a transaction has locked them, or their
      * tombstone has not reached a quorum. */
     bool with_unsettled;
@@ -423,8 +427,7 @@ struct op_restore {
 /* A script publishes in two requests (events/node_publish.c). */
 enum publish_mode {
     PUBLISH_SEND,      /* sends the message, unless the peer is overloaded */
-    PUBLISH_CHECK,     /* before the commit: only checks for overload */
-    PUBLISH_COUNT,     /* before the commit: also counts the subscribers */
+    PUBLISH_COUNT,     /* before the commit: only counts the subscribers */
     PUBLISH_COMMITTED, /* after the commit: sends the message even if it may not be confirmed */
 };
 
@@ -654,6 +657,9 @@ struct op {
             struct slice names;  /* of the namespaces, separated by spaces */
             struct slice prefix; /* only the keys that begin with this */
         } nslock;
+        struct {
+            struct slice text;
+        } program;
         struct {
             struct dot version; /* of a strong key: only its contents are erased; zero: all */
         } purge;

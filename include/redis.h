@@ -20,15 +20,12 @@ struct redis_edit {
     struct slice steps;
     struct chunk_store *chunks; /* NULL: the value is never split into chunks */
     uint64_t wall_ms;
-    struct date_clock *clock;        /* for TIME in scripts; NULL: it reports `wall_ms` */
-    uint64_t default_expiry;         /* wall ms, for a new value without a time to live; 0: never */
-    uint64_t seed;                   /* for random choices */
-    struct key_events *events;       /* receives the keyspace events; may be NULL */
-    bool *was_absent;                /* set if a command found no value; may be NULL */
-    uint64_t *script_calls;          /* counts the commands of scripts; may be NULL */
-    uint64_t *expired_fields;        /* counts those that a change removes; may be NULL */
-    uint64_t *work;                  /* accumulates the work (script.h); may be NULL */
-    struct script_code_cache *texts; /* the cache of compiled scripts; may be NULL */
+    uint64_t default_expiry;   /* wall ms, for a new value without a time to live; 0: never */
+    uint64_t seed;             /* for random choices */
+    struct key_events *events; /* receives the keyspace events; may be NULL */
+    bool *was_absent;          /* set if a command found no value; may be NULL */
+    uint64_t *expired_fields;  /* counts those that a change removes; may be NULL */
+    uint64_t *work;            /* accumulates the work (script.h); may be NULL */
     /* Returns memory that lives as long as the object, and never NULL. */
     void *(*alloc)(void *context, size_t size);
     void *context;
@@ -42,31 +39,38 @@ bool redis_steps_only_read(struct slice steps);
 enum status redis_edit(struct crdt_object *object, const struct dot *dot,
                        const struct redis_edit *edit, struct buffer *answers) MUST_USE;
 
-/* --- a private copy of one key, without chunks */
-
-struct redis_copy;
-/* redis_copy_new makes one from the payload of DUMP (empty: the key does not exist) and its expiry.
- * The other arguments are as in struct redis_edit. NULL: no memory, or an invalid payload. */
-struct redis_copy *redis_copy_new(struct slice dump, uint64_t expires, uint64_t wall_ms,
-                                  uint64_t default_expiry);
-/* redis_copy_run runs one EDIT_CALL step, and returns the reply and the work (script.h). The reply
- * is valid until the next step. False: it is too large. */
-bool redis_copy_run(struct redis_copy *copy, struct slice step, struct slice *reply,
-                    uint64_t *work) MUST_USE;
-/* redis_copy_put takes in `steps` the writes from before the copy was made, and extends or replaces
- * them so that they make the key equal to the copy. False: that is not possible, or too large. */
-bool redis_copy_put(struct redis_copy *copy, struct slice key, struct buffer *steps) MUST_USE;
-/* redis_copy_size returns the bytes of memory that it holds; 0 for NULL. */
-size_t redis_copy_size(const struct redis_copy *copy);
-/* redis_copy_delete frees a copy, which may be NULL. */
-void redis_copy_delete(struct redis_copy *copy);
-
 /* --- commands */
 
+/* The flags of a command in redis_commands.def. */
+enum {
+    CMD_GROWS = 1 << 0,          /* a full database refuses it (`denyoom` in Redis) */
+    CMD_BUILTIN = 1 << 1,        /* a script in builtins.lua implements it for several keys */
+    CMD_MULTI_KEY = 1 << 2,      /* it repeats one operation for each of its keys, like DEL */
+    CMD_DELETES = 1 << 3,        /* it deletes the keys that it names */
+    CMD_LISTS = 1 << 4,          /* it lists keys */
+    CMD_KEYLESS = 1 << 5,        /* it uses no database, and may be in a script or transaction */
+    CMD_PUBLISHES = 1 << 6,      /* its message is sent after the commit */
+    CMD_SCRIPT = 1 << 7,         /* it runs a client's script, */
+    CMD_BY_SHA = 1 << 8,         /* which it names by its SHA-1, */
+    CMD_FUNCTION = 1 << 9,       /* or which is a function */
+    CMD_EXEC = 1 << 10,          /* it runs the queued commands */
+    CMD_UNQUEUED = 1 << 11,      /* it runs at once, even after MULTI */
+    CMD_BLOCKS = 1 << 12,        /* it waits for an element; its last argument is the timeout, */
+    CMD_TIMEOUT_FIRST = 1 << 13, /* or its first one */
+    CMD_MOVES = 1 << 14,         /* it pushes the element for which it has waited */
+    CMD_STREAMS = 1 << 15,       /* it reads streams, and waits if it has the option BLOCK */
+    CMD_PUBLIC = 1 << 16,        /* it needs no token */
+};
+
+#define REDIS_OOM "OOM command not allowed when used memory > 'maxmemory'."
+/* Returns whether a full database refuses a command with these flags and valid arguments. */
+bool redis_may_grow(unsigned flags, const struct slice *args);
+/* Returns the cursor that continues a SCAN of a namespace after a row name. It is never 0, and Lua
+ * and JavaScript keep it exact. */
+uint64_t redis_cursor(struct slice ns, struct slice name);
 /* redis_call_put encodes a command's name and arguments as the text of a step. */
 void redis_call_put(struct writer *out, const struct slice *args, uint32_t count);
-/* redis_step_put appends a command or a script as a step. It returns false if memory runs out or
- * `steps` is full. */
+/* redis_step_put appends a command as a step. False: memory has run out, or `steps` is full. */
 bool redis_step_put(struct buffer *steps, enum edit_kind kind, bool is_resp3,
                     const struct slice *args, uint32_t count) MUST_USE;
 /* redis_step_report makes an encoded EDIT_CALL step report `event` in place of its own. */
@@ -78,11 +82,6 @@ void redis_step_within(uint8_t *step, struct slice command, struct slice whole);
 /* redis_key_at returns the index of a command's key argument, or 0 if this module does not
  * implement the command. */
 unsigned redis_key_at(struct slice name);
-/* Returns the Lua script (builtins.lua) that implements a command with several keys, or an empty
- * slice. `name` is in lower case. */
-struct slice redis_builtin_text(struct slice name);
-/* redis_command_name returns the name of a command by its number, or NULL after the last one. */
-const char *redis_command_name(unsigned number);
 /* redis_writes returns whether a command may change its key. */
 bool redis_writes(struct slice name);
 /* redis_list_chunks calls `visit` with the name of each chunk of a CRDT_REDIS value. */

@@ -7,13 +7,8 @@
  * With op.kv.txn.is_drop, every part must delete its key. That is a large deletion, which has no
  * record. It fails with CONFLICT if another client may have seen a part of it.
  *
- * With op.kv.txn.is_optional, the client only wants to save round trips, and no part has a
- * condition or an `other` branch. The transaction changes nothing and fails with CONFLICT if its
- * keys are contended, or if locking them is too expensive.
- *
- * With op.kv.txn.is_local, the request is a local batch: writes in the eventual namespace op.ns, in
- * the order of a pipeline. A key may repeat. A single peer commits the first few parts atomically,
- * or all or none of them, and ignores the rest. The reply consists of their answers (edit.h).
+ * With op.kv.txn.holds_locks, the reply to a false condition has no answers. Only the node's own
+ * programs use that (src/node/program).
  *
  * All functions are pure. Slices point into the bytes from which they were read. */
 #ifndef GOSSAMER_TXN_H
@@ -35,10 +30,6 @@ struct txn_part {
      * (table.h) that has the conditions and both branches, and `other` is empty. */
     struct slice then, other;
 };
-
-/* The type of the parts of a local batch. `then` is the value, `other` is
- * ttl_ms u64 | expires_ms u64 as in op.h, and the answer is ANSWER_NOTHING. */
-#define TXN_PART_PUT 0u
 
 /* txn_part_put appends a part. txn_part_take reads the next one, or returns false. */
 void txn_part_put(struct writer *out, const struct txn_part *part);
@@ -95,22 +86,6 @@ uint8_t txn_record_replicas(struct slice ns);
 /* The scheduled job NS/NAME is stored in the key NS/.cron/NAME. */
 #define CRON_PREFIX ".cron/"
 
-/* --- the requests of a script over several keys to its own peer (op.kv.txn.script) */
-
-enum script_step {
-    SCRIPT_NONE,
-    /* Runs the steps of the first part on its working copy, and changes nothing. The revision in
-     * the reply is the working copy's version; later requests begin with an EDIT_IF_REVISION of it.
-     * The keys of further parts are prefetched. TOO_LARGE: send the steps to the key's owners. */
-    SCRIPT_QUERY,
-    /* The same, as the first query of a script. It waits until the running scripts have finished or
-     * are blocked. */
-    SCRIPT_FIRST_QUERY,
-    /* Commits the steps of all parts, or none if a working copy has changed. The answer of a key is
-     * its revision at the owners (u64), or empty if that is not known yet. */
-    SCRIPT_COMMIT,
-};
-
 /* --- the queue of clients that wait to consume from a key (node_strong_queue.c) */
 
 /* A client's position in the queue. It travels among the steps of its requests, as a condition that
@@ -122,7 +97,6 @@ struct txn_ticket {
 #define TICKET_NEW ((uint64_t)INT64_MAX) /* the number of a client that has not waited yet */
 /* An edit answers STOP if an earlier client waits. A wait ends when no earlier client is left. */
 #define TICKET_DEFERS 1u
-#define TICKET_SHARES 2u    /* the client may be woken together with others of its peer */
 #define TICKET_RENEWS 4u    /* the client waits again if this wait times out */
 #define TICKET_LEAVES 8u    /* a wait only gives up the ticket's claims, and ends at once */
 #define TXN_TICKET_SIZE 16u /* bytes of the step */

@@ -17,7 +17,6 @@ struct dot;
 struct key_events;
 
 #define VALUE_INLINED_MAX (1u << 20) /* bytes of a chunked value that a plain read returns */
-#define VALUE_COPY_MAX (1u << 20)    /* bytes of a value of which a working copy is made */
 
 /* All that a change may depend on, apart from the value. */
 struct value_call {
@@ -29,7 +28,6 @@ struct value_call {
     uint64_t seed;             /* for random choices */
     struct key_events *events; /* receives the keyspace events of the change; may be NULL */
     bool *was_absent;          /* set if a command found no value; may be NULL */
-    uint64_t *script_calls;    /* counts the commands of scripts (metrics.h); may be NULL */
     uint64_t *expired_parts;   /* counts the expired parts that a change removes; may be NULL */
     void **cache;              /* belongs to the type, and is NULL at first; it changes no result */
     /* Returns memory that lives as long as the object, and never NULL. */
@@ -37,10 +35,34 @@ struct value_call {
     void *context;
 };
 
-/* The keys of a namespace, as a program sees them. */
+/* What a program can ask besides the values of keys. */
+struct value_query {
+    enum value_query_kind {
+        /* The names with the prefix `name`, after `after`. The answer is is_truncated u8 |
+         * count u32 | n x (size u16 | name). A truncated one continues after its last name, which
+         * is not a key if it is not counted. */
+        QUERY_NAMES,
+        QUERY_SUBSCRIBERS, /* of the channel `name`, at all peers. The answer is a u32. */
+        QUERY_SHARD_SUBSCRIBERS,
+    } kind;
+    uint32_t limit; /* of names; there may be fewer */
+    struct slice name, after;
+};
+
+/* A program that can be suspended while it waits, instead of starting again. */
+struct value_suspension {
+    void *state;   /* belongs to the type; NULL: the program has not begun, or has ended */
+    uint64_t work; /* in this time slice (script.h); the caller resets it */
+    size_t size;   /* bytes of memory that `state` holds */
+    bool is_void;  /* since the last mark, a key that is not loaded was taken for absent */
+};
+
+/* A source of keys: a namespace, as a program sees it. */
 struct value_keys {
+    struct slice ns;
     /* Applies steps to a private copy of a key, like value_ops.apply, and appends their answers.
-     * After a result other than OK and NOT_MODIFIED, the program must stop and return it. */
+     * After a result other than OK and NOT_MODIFIED, the program must stop and return it. With a
+     * `suspension`, a key of another namespace can be named as 0 | namespace | 0 | key. */
     enum status (*apply)(void *context, struct slice key, struct slice steps,
                          struct buffer *answers);
     /* Announces that the program is likely to use a key, so that several are loaded together. */
@@ -48,10 +70,19 @@ struct value_keys {
     /* Remembers the state of all keys, and returns to the state that was remembered last. */
     void (*mark)(void *context);
     void (*undo)(void *context);
+    /* Sets `answer`, which lasts for the current event. Results other than OK are as above. */
+    enum status (*ask)(void *context, const struct value_query *query, struct slice *answer);
+    struct value_suspension *suspension; /* NULL: the program must finish within one call */
     void *context;
 };
 
 /* A `body` is that of a value of this `kind`, or empty. */
+/* The revisions of a key before and after a program. They are 0 if it was never written. */
+struct value_used {
+    struct slice name;
+    uint64_t before, after;
+};
+
 struct value_ops {
     uint8_t kind; /* enum crdt_kind. The commands also work on plain values (CRDT_VALUE). */
 
@@ -69,11 +100,22 @@ struct value_ops {
                          const struct value_call *call, struct buffer *answers);
     /* Runs the program `call->steps`, which may use any keys, and appends its reply. `call` has no
      * chunks or events. The caller keeps the changes only if the result is OK.
-     *   UNSUPPORTED   the program cannot run here, for example because it takes too long
+     *   NOT_MODIFIED  there is a reply, but the changes must be discarded
+     *   MISSING       with a suspension: the client will wait, so the reply needs no validation
+     *   INCOMPLETE    its time slice is over
+     *   PERMISSION    it has used a key that its client may not use
+     *   TOO_LARGE     its reply does not fit
+     *   UNSUPPORTED   it takes too long to run without a suspension
      *   BAD           it is malformed
-     * Other results are those of `keys`. */
+     * Other results are those of `keys`. With a suspension, COLD and INCOMPLETE leave a state: the
+     * caller then calls again with the same steps, keys and reply, or calls `abandon`. */
     enum status (*run)(const struct value_call *call, const struct value_keys *keys,
                        struct buffer *reply);
+    void (*abandon)(struct value_suspension *suspension);
+    /* Returns whether the reply of a program is to list the keys that it has used. The caller then
+     * appends each after the commit. One that does not fit is left out. */
+    bool (*wants_used)(struct slice program);
+    void (*put_used)(struct buffer *reply, const struct value_used *used);
     /* Returns the size of a value's contents, including its chunks. */
     uint64_t (*weight)(struct slice body);
     /* Returns the earliest expiry of a part of the value, such as a hash field, or 0. Commands do
@@ -87,12 +129,6 @@ struct value_ops {
      * exceed `size_max`. */
     enum status (*inline_chunks)(const struct value_call *call, struct slice *body,
                                  size_t size_max);
-
-    /* Appends read-only steps whose answers describe the whole key. False: they do not fit. */
-    bool (*put_export)(struct buffer *steps, struct slice key);
-    /* Builds `object` from those answers. Returns false if the value could not be exported. */
-    bool (*import)(struct crdt_object *object, const struct dot *dot, const struct value_call *call,
-                   struct slice key, struct slice answers);
 
     void (*free_cache)(void *cache);
 };

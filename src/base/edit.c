@@ -4,6 +4,8 @@
  *   answer   kind u8 [| number u64, TEXT: size u32 | text]; numbers up to 127 are 128 + number */
 #include "edit.h"
 
+#include "bounds.h"
+
 #define SMALL 128u
 
 void edit_put(struct writer *out, const struct edit_step *step)
@@ -65,4 +67,32 @@ struct edit_answer edit_take_answer(struct reader *in)
     if (kind >= ANSWER_KINDS)
         in->is_bad = true;
     return answer;
+}
+
+void edit_put_value(struct writer *out, const struct edit_value *value)
+{
+    write_u64(out, value->revision);
+    write_u8(out, value->kind);
+    write_u8(out, value->has_body);
+    if (!value->has_body)
+        return;
+    write_u64(out, value->expires);
+    write_u16(out, (uint16_t)value->meta.size);
+    write_slice(out, value->meta);
+    write_slice(out, value->body);
+}
+
+bool edit_take_value(struct slice bytes, struct edit_value *value)
+{
+    struct reader in = reader_over(bytes);
+
+    *value = (struct edit_value){.revision = read_u64(&in)};
+    value->kind = read_u8(&in);
+    value->has_body = read_u8(&in);
+    if (value->has_body) {
+        value->expires = read_u64(&in);
+        value->meta = read_slice(&in, read_u16(&in));
+        value->body = read_slice(&in, reader_left(&in));
+    }
+    return reader_is_done(&in) && value->meta.size <= META_SIZE_MAX;
 }

@@ -294,11 +294,6 @@ static bool host_is_together(void *context, struct slice ns)
     return node_is_together(host_node(context), ns);
 }
 
-static bool host_takes_batches(void *context, struct slice ns)
-{
-    return node_takes_batches(host_node(context), ns);
-}
-
 static bool host_is_out_of_quota(void *context, struct slice ns)
 {
     return node_is_out_of_quota(host_node(context), ns);
@@ -350,7 +345,6 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .ordered = host_is_ordered,
         .together = host_is_together,
         .bucket = host_bucket_mark,
-        .batches = host_takes_batches,
         .full = host_is_out_of_quota,
         .quota = host_quota_of,
         .isolated = host_is_isolated,

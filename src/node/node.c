@@ -186,7 +186,7 @@ void node_step(struct node *node, const struct event *event, struct effects *eff
     if (node->is_recovering)
         node_available_recovers(node);
     node_settle(node);
-    while (node_rollback_drive(node, node_request))
+    while (node_rollback_drive(node, node_request) || node_program_drive(node, node_request))
         node_settle(node);
     node->fx = NULL;
 }

@@ -101,10 +101,6 @@ static void ask_write(struct node *node, struct node_task *task)
         ask_row(node, task);
     else if (op->kv.update != UPDATE_TXN)
         node_group_begin(node, task);
-    else if (op->kv.txn.is_local)
-        node_pipeline_begin(node, task);
-    else if (op->kv.txn.script != 0)
-        node_script_begin(node, task);
     else
         node_txn_begin(node, task);
 }
@@ -306,6 +302,7 @@ static const struct ask_kind {
     [OP_TOKENS] = {.begin = node_tokens_begin, .needs_lists = true},
     [OP_BACKUPS] = {.begin = node_backups_begin, .needs_lists = true},
     [OP_PAUSE] = {.serve = ask_pause},
+    [OP_PROGRAM] = {.serve = node_program_ask, .needs_open = true},
     [OP_DIGEST] = {.serve = node_digest_begin},
 };
 

@@ -46,7 +46,7 @@ static void write_finish(struct node *node, struct node_write *write, const stru
         node_sums_step(node, event->stored.status);
 }
 
-/* Finishes all parts of an atomic write, and then resumes the tasks that wait for such rows. */
+/* Finishes all parts of an atomic write. */
 static void write_finish_atomic(struct node *node, const struct event *event)
 {
     for (uint64_t next = event->stored.write; next != 0;) {
@@ -57,7 +57,6 @@ static void write_finish_atomic(struct node *node, const struct event *event)
         if (node->phase == NODE_STOPPED)
             return;
     }
-    node_atomic_end(node);
 }
 
 void node_stored(struct node *node, const struct event *event)

@@ -4,6 +4,7 @@
 #define GOSSAMER_NODE_ROOM_H
 
 #include "membership/node_membership.h"
+#include "program/node_program.h"
 
 /* node_ask.c */
 void node_ask(struct node *node, const struct op *op, ticket asker);
@@ -23,10 +24,6 @@ void node_quorum_emit(void *context, const struct quorum_output *output);
 /* node_message.c */
 void node_message(struct node *node, struct node_link *link, const struct frame *frame,
                   const struct message *message);
-
-/* node_pipeline.c */
-/* Runs a local batch (txn.h). */
-void node_pipeline_begin(struct node *node, struct node_task *task);
 
 /* --- node_rewind.c */
 

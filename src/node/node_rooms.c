@@ -16,6 +16,7 @@ static const struct node_subsystem *const subsystems[SUBSYSTEM_COUNT] = {
 };
 
 static const struct node_above above = {.propose = node_strong_propose,
+                                        .run_direct = node_direct_begin,
                                         .accept = node_strong_loaded,
                                         .proposer = node_strong_proposer,
                                         .take_over = node_strong_take_over,

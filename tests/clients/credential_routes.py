@@ -16,7 +16,7 @@ import subprocess
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-EDGE = ROOT / "src/frontends/edge"
+FRONTENDS = ROOT / "src/frontends"
 
 HTTP = {
     "open": """
@@ -175,7 +175,7 @@ def entries(table):
 
 def table_rows(path, name):
     """Returns the rows of an array in a C file, with the file's macros expanded."""
-    source = re.sub(r"(?m)^#include.*", "", (EDGE / path).read_text())
+    source = re.sub(r"(?m)^#include.*", "", (FRONTENDS / path).read_text())
     text = subprocess.run(["cc", "-E", "-P", "-"], input=source, capture_output=True, text=True,
                           check=True).stdout
     array = re.search(rf"(?s)\b{name}\[\] = \{{(.*?)\n\}};", text)[1]

@@ -39,7 +39,7 @@ $(BUILD)/asan/fuzz/%_fuzz: $(BUILD)/fuzz/obj/tests/fuzz/%_fuzz.o $(BUILD)/asan/l
 
 # Some targets use private headers, the fixture of a unit test, or a part of the command line tool.
 $(BUILD)/fuzz/obj/tests/fuzz/%.o clang-tidy/tests/fuzz/%: COMMON += -Itests/unit/sql -Itests/unit/certs \
-	-Itests/unit/node -Isrc/frontends/edge -Isrc/frontends/proxy -Isrc/flows/backup -Isrc/flows/certs \
+	-Itests/unit/node $(EDGE_INCLUDES) -Isrc/frontends/proxy -Isrc/flows/backup -Isrc/flows/certs \
 	-Isrc/flows/files -Isrc/node -Isrc/host -Isrc/cli
 # $(call fuzz_builds,targets) names both programs of each target.
 fuzz_builds = $(foreach t,$(1),$(BUILD)/fuzz/$(t)_fuzz $(BUILD)/asan/fuzz/$(t)_fuzz)

@@ -16,7 +16,7 @@ $(LINE)/proto/%.def: proto/%.def tests/listener/line/%.def
 $(LINE)/%/folder.o: $(BUILD)/lto/obj/%/folder.c $(LINE_TABLES)
 	$(LINE_COMPILE) -w -Isrc/host -c $< -o $@
 $(LINE)/%.o: %.c $(LINE_TABLES)
-	$(LINE_COMPILE) $(WARNINGS) -Isrc/frontends/edge -c $< -o $@ $(SAVE_WARNINGS)
+	$(LINE_COMPILE) $(WARNINGS) $(EDGE_INCLUDES) -c $< -o $@ $(SAVE_WARNINGS)
 $(LINE)/gossamerd: $(LINE_OBJECTS) $(BUILD)/release/libcore.a
 	$(call link_release,-Xlinker --wrap=$(ROCKSDB_CRC) $(LIBS_host))
 

@@ -60,13 +60,6 @@ static bool conn_is_together(void *context, struct slice ns)
     return node_is_together(peer->node, ns);
 }
 
-static bool conn_takes_batches(void *context, struct slice ns)
-{
-    const struct sim_node *peer = context;
-
-    return node_takes_batches(peer->node, ns);
-}
-
 static bool conn_is_joined(void *context)
 {
     const struct sim_node *peer = context;
@@ -143,7 +136,7 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
                                      .ordered = conn_is_ordered,
                                      .together = conn_is_together,
                                      .bucket = conn_bucket_mark,
-                                     .batches = conn_takes_batches,
+
                                      .awaited = conn_is_awaited,
                                      .joined = conn_is_joined,
                                      .isolated = conn_is_isolated,

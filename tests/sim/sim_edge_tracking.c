@@ -1,12 +1,14 @@
 /* sim_edge_tracking.c: the workload of the profile `tracking`. Redis clients cache what they read,
  * and drop it when CLIENT TRACKING invalidates it. Each key is written only a few times, so that a
- * later write does not hide a missed invalidation.
+ * later write does not hide a missed invalidation. Clients with NOLOOP also increment keys, and
+ * apply that to their cache, so they go wrong if their own change hides that of another client.
  *
  *   F24 when the writes and faults have ended, every value in the cache of a connected client is
  *       the current value of its key */
 #include "sim_edge.h"
 
 #define WRITES_PER_KEY 3u
+#define OWN_INCREMENT 100000
 #define KEYS_MAX (FRONT_IDS_MAX / WRITES_PER_KEY + 2)
 #define DELIVERY_US INSTANT_S(8) /* after which every invalidation has arrived */
 
@@ -95,6 +97,20 @@ static void tracking_on_read(struct front_client *client, uint32_t key,
     client->successes++;
 }
 
+static bool tracking_is_noloop(const struct front_client *client)
+{
+    return client->rank != RANK_REDIRECT && (client->front->sim->seed / 2 + client->rank) % 2;
+}
+
+static void tracking_on_increment(struct front_client *client, uint32_t key,
+                                  const struct front_reply *reply)
+{
+    struct tracking_entry *entry = &tracking_cache_of(client)->entries[key];
+
+    entry->is_cached &= reply->outcome == FRONT_DONE;
+    entry->value += OWN_INCREMENT;
+}
+
 static void tracking_start(struct front_client *client)
 {
     const struct tracking_state *state = client->state;
@@ -103,7 +119,8 @@ static void tracking_start(struct front_client *client)
     client->on_resp3_push = tracking_on_invalidate;
     if (client->rank != RANK_REDIRECT) {
         front_resp(client, FRONT_IGNORE, "HELLO 3");
-        front_resp(client, FRONT_ON(tracking_on_start, 0), "CLIENT TRACKING ON%s",
+        front_resp(client, FRONT_ON(tracking_on_start, 0), "CLIENT TRACKING ON%s%s",
+                   tracking_is_noloop(client) ? " NOLOOP" : "",
                    client->rank == RANK_OPTIN   ? " OPTIN"
                    : client->rank == RANK_BCAST ? " BCAST PREFIX t"
                                                 : "");
@@ -124,6 +141,11 @@ static void tracking_read(struct front_client *client, uint32_t key)
     const char *const *form = forms[front_pick(client, FRONT_COUNT(forms))];
     struct tracking_entry *entry = &tracking_cache_of(client)->entries[key];
 
+    if (entry->is_cached && tracking_is_noloop(client) && entry->value < OWN_INCREMENT) {
+        front_resp(client, FRONT_ON(tracking_on_increment, key), "INCRBY t%u %d", key,
+                   OWN_INCREMENT);
+        return;
+    }
     if (entry->is_cached) {
         client->successes++;
         return;

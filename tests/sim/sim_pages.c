@@ -1,6 +1,6 @@
 /* sim_pages.c: a long list in profile `strong`, whose pieces lie beside its value in pages
  * (node_chunk.c), under the same faults. Clients push items that are all different at its
- * end, pop them at its beginning, and read all of it. Some push and pop by scripts, on drafts.
+ * end, pop them at its beginning, and read all of it. Some do so by programs at their peer.
  *
  *   G1  nobody pops an item twice, or one that was refused
  *   G2  who reads all finds every item that was acknowledged and cannot have been popped, in order
@@ -10,12 +10,11 @@
 
 #include "edit.h"
 #include "redis.h"
+#include "redis_program.h"
 #include "sim_strong.h"
-#include "txn.h"
 
 #define CLIENTS 4u
 #define SCRIPTERS 2u /* the last ones of them */
-#define TRIES 5u
 #define ITEMS 4096u
 #define ITEM_SIZE 500u /* so there are many boxes in a short list */
 #define GOAL 80u       /* items, as long as pushes are answered */
@@ -31,11 +30,6 @@ struct pages_client {
     uint32_t item;           /* ASK_PUSH */
     uint8_t seen[ITEMS + 1]; /* ASK_ALL: enum item_state when it asked */
     bool is_last;
-    enum script_step script; /* what it asks next, or has asked */
-    uint32_t tries;
-    uint64_t turn;                /* of the draft, */
-    uint8_t told[ITEM_SIZE + 32]; /* and what that has answered */
-    size_t told_size;
 };
 
 struct sim_pages {
@@ -69,26 +63,6 @@ void sim_pages_close(struct sim *sim)
 
 /* --- asking */
 
-/* The same steps, as a question of a script or as its end. */
-static void pages_script(const struct pages_client *client, struct op *op, struct writer *out)
-{
-    uint8_t room[2 * ITEM_SIZE];
-    struct writer steps = writer_over(room, sizeof(room));
-    struct txn_part part = {.ns = op->ns, .key = op->key, .type = UPDATE_EDIT};
-
-    if (client->script == SCRIPT_COMMIT)
-        edit_put(&steps,
-                 &(struct edit_step){.kind = EDIT_IF_REVISION, .number = (int64_t)client->turn});
-    write_slice(&steps, op->kv.body);
-    part.then = writer_done(&steps);
-    txn_part_put(out, &part);
-    op->kv.update = UPDATE_TXN;
-    op->kv.is_multi_row = op->is_brief = true;
-    op->kv.txn.script = (uint8_t)client->script;
-    op->key = SLICE_NONE;
-    op->kv.body = writer_done(out);
-}
-
 static void pages_ask(struct sim *sim, uint32_t index, struct sim_node *peer)
 {
     static const char *const POP[] = {"lpop", "long"}, *const ALL[] = {"lrange", "long", "0", "-1"};
@@ -98,8 +72,7 @@ static void pages_ask(struct sim *sim, uint32_t index, struct sim_node *peer)
     struct slice args[4] = {slice_text("rpush"), slice_text("long")};
     uint32_t count = client->ask == ASK_ALL ? 4 : client->ask == ASK_POP ? 2 : 3;
     char item[ITEM_SIZE + 1];
-    uint8_t room[2 * ITEM_SIZE];
-    struct writer out = writer_over(room, sizeof(room));
+    buffer_auto program = {.max = 2 * ITEM_SIZE};
     struct buffer steps;
 
     (void)snprintf(item, sizeof(item), "%0*u", (int)ITEM_SIZE, client->item);
@@ -117,8 +90,12 @@ static void pages_ask(struct sim *sim, uint32_t index, struct sim_node *peer)
                     .key = slice_text("long"),
                     .kv.body = slice_of(steps.data, steps.size),
                     .timeout_ms = (client->is_last ? LAST_S : 1) * SIM_WRITE_US / 1000u};
-    if (client->script != SCRIPT_NONE)
-        pages_script(client, &request.request.op, &out);
+    ensure(program_put_head(&program, &(struct program_head){.deletes_max = UINT32_MAX}) &&
+           program_put_command(&program, PROGRAM_CALL, 0, args, count));
+    if (index >= CLIENTS - SCRIPTERS)
+        request.request.op = (struct op){.kind = OP_PROGRAM,
+                                         .ns = slice_text(SIM_STRONG_SPACE),
+                                         .program.text = buffer_slice(&program)};
     client->ticket = request.request.ticket;
     client->node = peer->index;
     client->boot = peer->boot;
@@ -147,19 +124,11 @@ void sim_pages_act(struct sim *sim, uint32_t index)
     struct pages_client *client = &pages->clients[index % CLIENTS];
     struct sim_node *peer;
 
-    if (index >= CLIENTS) { /* a script goes on, unless its connection broke */
-        if (client->ticket)
-            pages_ask(sim, index - CLIENTS, &sim->nodes[client->node]);
-        return;
-    }
     peer = sim_awake_peer(sim, &pages->rng);
     pages_later(sim, index, prng_between(&pages->rng, THINK_US / 2, THINK_US * 2));
     if (!sim->are_clients_on || client->ticket || !peer)
         return;
     pages_draw(pages, client);
-    client->script =
-        index >= CLIENTS - SCRIPTERS && client->ask != ASK_ALL ? SCRIPT_FIRST_QUERY : SCRIPT_NONE;
-    client->tries = 0;
     pages_ask(sim, index, peer);
 }
 
@@ -249,30 +218,17 @@ static void pages_told(struct sim *sim, struct pages_client *client, const struc
         pages_popped(sim, &in);
 }
 
-/* False: the script is not over. What its draft has answered counts when its end is made. */
-static bool pages_ran(struct pages_client *client, struct result *result,
-                      struct result_value *value)
+/* Encodes the reply of a program as the answer to an edit. The caller frees it. */
+static struct blob *pages_answer_of(struct slice reply)
 {
-    struct txn_reply told;
+    struct reader in = reader_over(reply);
+    struct blob *answer = blob_new(EDIT_ANSWER_SIZE + reply.size);
+    struct writer out = writer_over(answer->data, answer->size);
+    struct program_record record;
 
-    if (result->status != STATUS_OK)
-        return true;
-    if (client->script == SCRIPT_FIRST_QUERY) {
-        client->told_size = result->values[0].body.size;
-        ensure(client->told_size <= sizeof(client->told));
-        memcpy(client->told, result->values[0].body.data, client->told_size);
-        client->turn = result->revision;
-        client->script = SCRIPT_COMMIT;
-        return false;
-    }
-    ensure(txn_reply_open(result->values[0].body, &told));
-    value->body = slice_of(client->told, client->told_size);
-    result->values = value;
-    if (told.is_then)
-        return true;
-    *result = (struct result){.status = STATUS_CONFLICT, .outcome = OUTCOME_NOT_STORED};
-    client->script = SCRIPT_FIRST_QUERY;
-    return ++client->tries == TRIES;
+    ensure(program_take(&in, &record) && record.kind == PROGRAM_REPLY);
+    edit_put_answer(&out, &(struct edit_answer){.kind = ANSWER_TEXT, .text = record.text});
+    return answer;
 }
 
 void sim_pages_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
@@ -282,12 +238,13 @@ void sim_pages_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
         struct pages_client *client = &sim->pages->clients[i];
         struct result_value value = {.type = TYPE_VALUE};
         struct result last = *result;
+        struct blob *answer = NULL;
 
         if (client->ticket != asked || client->node != peer->index)
             continue;
-        if (client->script != SCRIPT_NONE && !pages_ran(client, &last, &value)) {
-            pages_later(sim, CLIENTS + i, 1);
-            continue;
+        if (result->kind == OP_PROGRAM && result->status == STATUS_OK) {
+            value.body = blob_slice(answer = pages_answer_of(result->values[0].body));
+            last.values = &value;
         }
         client->ticket = 0;
         if (sim->is_verbose)
@@ -298,6 +255,7 @@ void sim_pages_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
         if (client->is_last && result->status != STATUS_OK)
             sim_fail(sim, "G3: peer-%u answers %d after heal", peer->index, (int)result->status);
         pages_told(sim, client, &last);
+        blob_drop(&answer);
     }
 }
 

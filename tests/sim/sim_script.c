@@ -1,5 +1,5 @@
 /* sim_script.c: scripts that move money between the accounts of sim_txn.c, under the same faults.
- * Each asks what three keys reply, and then has all of its changes made, or begins anew. The
+ * Each is a program at its entry peer, which also counts its client's runs in a third key. The
  * auditor of sim_txn.c sees whether anything is lost or made.
  *
  *   J6  each script that was acknowledged counts once, no other that was refused, and what it was
@@ -8,14 +8,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "edit.h"
-#include "redis.h"
+#include "redis_program.h"
 #include "sim_strong.h"
-#include "txn.h"
 
 #define SCRIPTERS 3u
 #define ACCOUNTS 4u
-#define PARTS 3u
 #define THINK_US INSTANT_MS(200)
 #define TRIES 20u
 #define LAST_S 15u
@@ -24,9 +21,7 @@ struct script_client {
     ticket ticket;
     uint32_t node, boot;
     uint32_t accounts[2];
-    uint32_t step, tries; /* the next question; PARTS: the end */
-    uint64_t turns[PARTS];
-    int64_t told; /* its count, as the script has seen it */
+    uint32_t tries;
     uint32_t made, unknown;
     bool is_last;
 };
@@ -58,62 +53,34 @@ void sim_script_close(struct sim *sim)
 
 /* --- asking */
 
-static void script_put_part(struct writer *out, const struct script_client *client, uint32_t index,
-                            uint32_t part)
-{
-    bool is_end = client->step == PARTS;
-    char key[24];
-    uint8_t room[128], call[64];
-    struct writer steps = writer_over(room, sizeof(room)), text = writer_over(call, sizeof(call));
-    struct slice args[] = {slice_text("incrby"), slice_text("key"),
-                           slice_text(part == 0   ? "-7"
-                                      : part == 1 ? "7"
-                                                  : "1")};
-    struct txn_part own = {.ns = slice_text(SIM_STRONG_SPACE), .type = UPDATE_EDIT};
-
-    if (part < 2)
-        (void)snprintf(key, sizeof(key), "account-%u", client->accounts[part]);
-    else
-        (void)snprintf(key, sizeof(key), "script-%u", index);
-    redis_call_put(&text, args, 3);
-    if (is_end)
-        edit_put(&steps, &(struct edit_step){.kind = EDIT_IF_REVISION,
-                                             .number = (int64_t)client->turns[part]});
-    edit_put(&steps, &(struct edit_step){.kind = EDIT_CLOCK, .number = 1});
-    edit_put(&steps, &(struct edit_step){.kind = EDIT_CALL, .text = writer_done(&text)});
-    if (!is_end)
-        edit_put(&steps, &(struct edit_step){.kind = EDIT_ROLLBACK});
-    own.key = slice_text(key);
-    own.then = writer_done(&steps);
-    txn_part_put(out, &own);
-}
+/* The third key is not declared, so it is loaded while the script runs. */
+static const char SOURCE[] = "redis.call('set', KEYS[1], (redis.call('get', KEYS[1]) or 0) - 7) "
+                             "redis.call('incrby', KEYS[2], 7) return redis.call('incr', ARGV[1])";
+static const char SHA[] = "5c21000000000000000000000000000000000000";
 
 static void script_ask(struct sim *sim, uint32_t index)
 {
     struct script_client *client = &sim->script->clients[index];
     struct sim_node *peer = &sim->nodes[client->node];
     struct event request = {.kind = EVENT_REQUEST, .request = {.ticket = ++sim->tickets}};
-    uint8_t room[1024];
-    struct writer out = writer_over(room, sizeof(room));
+    buffer_auto text = {.max = 1024};
+    char keys[3][24];
+    struct slice args[4] = {slice_text(SHA)};
 
     if (!peer->node || peer->boot != client->boot)
         return; /* its connection broke: the client gives up */
-    for (uint32_t i = client->step % PARTS; i < (client->step == PARTS ? PARTS : client->step + 1);
-         i++)
-        script_put_part(&out, client, index, i);
-    ensure(!out.is_full);
-    request.request.op =
-        (struct op){.kind = OP_UPDATE,
-                    .kv.update = UPDATE_TXN,
-                    .kv.is_multi_row = true,
-                    .kv.returns_value = true,
-                    .is_brief = true,
-                    .kv.txn.script = client->step == 0       ? SCRIPT_FIRST_QUERY
-                                     : client->step == PARTS ? SCRIPT_COMMIT
-                                                             : SCRIPT_QUERY,
-                    .ns = slice_text(SIM_STRONG_SPACE),
-                    .timeout_ms = (client->is_last ? LAST_S : 1) * SIM_WRITE_US / 1000u,
-                    .kv.body = writer_done(&out)};
+    for (unsigned i = 0; i < 3; i++) {
+        (void)snprintf(keys[i], sizeof keys[i], i < 2 ? "account-%u" : "script-%u",
+                       i < 2 ? client->accounts[i] : index);
+        args[1 + i] = slice_text(keys[i]);
+    }
+    ensure(program_put_head(
+               &text, &(struct program_head){.deletes_max = UINT32_MAX, .trace_us = UINT32_MAX}) &&
+           program_put_source(&text, SHA, slice_text(SOURCE)) &&
+           program_put_command(&text, PROGRAM_EVAL, 2, args, 4));
+    request.request.op = (struct op){.kind = OP_PROGRAM,
+                                     .ns = slice_text(SIM_STRONG_SPACE),
+                                     .program.text = buffer_slice(&text)};
     client->ticket = request.request.ticket;
     sim_step(sim, peer, &request);
 }
@@ -124,7 +91,7 @@ static void script_begin(struct sim *sim, uint32_t index, const struct sim_node 
 
     client->node = peer->index;
     client->boot = peer->boot;
-    client->step = client->tries = 0;
+    client->tries = 0;
     client->accounts[0] = (uint32_t)prng_below(&sim->script->rng, ACCOUNTS);
     client->accounts[1] =
         (client->accounts[0] + 1 + (uint32_t)prng_below(&sim->script->rng, ACCOUNTS - 1)) %
@@ -137,7 +104,7 @@ void sim_script_act(struct sim *sim, uint32_t index)
     struct sim_node *peer = sim_awake_peer(sim, &sim->script->rng);
     uint32_t client = index % SCRIPTERS;
 
-    if (index >= SCRIPTERS) { /* the next question */
+    if (index >= SCRIPTERS) { /* another try */
         if (!sim->script->clients[client].ticket)
             script_ask(sim, client);
         return;
@@ -149,35 +116,21 @@ void sim_script_act(struct sim *sim, uint32_t index)
 
 /* --- judging */
 
-/* The number that a command replied. */
-static int64_t script_number(struct slice answers)
-{
-    struct reader in = reader_over(answers);
-    struct edit_answer answer = edit_take_answer(&in);
-    char text[32] = "";
-
-    if (answer.text.size > 0 && answer.text.size < sizeof(text))
-        memcpy(text, answer.text.data, answer.text.size);
-    return text[0] == ':' ? strtoll(text + 1, NULL, 10) : INT64_MIN;
-}
-
 static void script_ended(struct sim *sim, uint32_t index, struct slice reply)
 {
     struct script_client *client = &sim->script->clients[index];
-    struct txn_reply told;
+    struct reader in = reader_over(reply);
+    struct program_record record;
+    long long count =
+        program_take(&in, &record) && record.kind == PROGRAM_REPLY && record.text.data[0] == ':'
+            ? strtoll((const char *)record.text.data + 1, NULL, 10)
+            : -1;
 
-    if (!txn_reply_open(reply, &told)) {
-        sim_fail(sim, "J6: script %u is told nothing", index);
-    } else if (told.is_then) {
-        client->made++;
-        client->is_last = false;
-        if (client->told < client->made || client->told > client->made + client->unknown)
-            sim_fail(sim, "J6: script %u of client %u is number %lld, %u are unknown", client->made,
-                     index, (long long)client->told, client->unknown);
-    } else if (++client->tries < TRIES) {
-        client->step = 0;
-        script_later(sim, SCRIPTERS + index, 1);
-    }
+    client->made++;
+    client->is_last = false;
+    if (count < client->made || count > client->made + client->unknown)
+        sim_fail(sim, "J6: script %u of client %u is number %lld, %u are unknown", client->made,
+                 index, count, client->unknown);
 }
 
 void sim_script_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
@@ -189,21 +142,11 @@ void sim_script_reply(struct sim *sim, const struct sim_node *peer, ticket asked
         if (client->ticket != asked || client->node != peer->index)
             continue;
         client->ticket = 0;
-        if (result->status != STATUS_OK) {
-            client->unknown += client->step == PARTS && result->outcome != OUTCOME_NOT_STORED;
-            if (client->is_last && ++client->tries < TRIES) {
-                client->step = 0;
-                script_later(sim, SCRIPTERS + i, INSTANT_MS(100));
-            }
-        } else if (client->step == PARTS) {
+        client->unknown += result->status != STATUS_OK && result->outcome != OUTCOME_NOT_STORED;
+        if (result->status == STATUS_OK)
             script_ended(sim, i, result->values[0].body);
-        } else {
-            client->turns[client->step] = result->revision;
-            if (client->step == PARTS - 1)
-                client->told = script_number(result->values[0].body);
-            client->step++;
-            script_later(sim, SCRIPTERS + i, 1);
-        }
+        else if (client->is_last && ++client->tries < TRIES)
+            script_later(sim, SCRIPTERS + i, INSTANT_MS(100));
         return;
     }
 }
@@ -216,7 +159,7 @@ void sim_script_lost(struct sim *sim, const struct sim_node *peer)
         if (!client->ticket || client->node != peer->index || client->boot != peer->boot)
             continue;
         client->ticket = 0;
-        client->unknown += client->step == PARTS;
+        client->unknown++;
     }
 }
 

@@ -12,13 +12,28 @@ from collections.abc import Iterator
 CIRCLE_MAX = 8
 ROOMS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "rooms.txt")
 GROUPS = ("mesh", "replica", "values", "flows", "frontends")  # folders of src that hold modules
+OWN_FRONTENDS = ("dns", "edge", "h2", "proxy")  # every other one is a protocol of the module edge
 Violation = tuple[str, int, str]
 Rows = dict[str, list[str]]
 Calls = dict[str, dict[str, str]]
 
 
+def protocol_of(path: str) -> str | None:
+    """Returns the protocol of the module edge that a path belongs to, if any."""
+    match = re.match(r"src/frontends/(\w+)", path)
+    return match[1] if match and match[1] not in OWN_FRONTENDS else None
+
+
+def include_roots(path: str) -> list[str]:
+    """Returns the folders in which a file finds private headers."""
+    module = module_folder(path)
+    return [os.path.dirname(path), module] + ["src/frontends"] * (module == "src/frontends/edge")
+
+
 def module_folder(path: str) -> str:
     """Returns the folder of the module that a path in src belongs to."""
+    if protocol_of(path):
+        return "src/frontends/edge"
     parts = path.split("/")
     return "/".join(parts[:3 if parts[1] in GROUPS else 2])
 
@@ -51,8 +66,10 @@ def read_files(rows: Rows) -> dict[str, str]:
     """The folder of each file of the divided rooms; `room/` is what stands in the room itself."""
     found = {}
     for room in sorted({row.split("/")[0] for row in rows}):
-        for place, _, names in sorted(os.walk(room_folder(room))):
-            folder = place.removeprefix(room_folder(room)).lstrip("/")
+        for place, _, names in sorted(os.walk("src")):
+            if place == "src" or module_folder(place) != room_folder(room):
+                continue
+            folder = protocol_of(place) or place.removeprefix(room_folder(room)).lstrip("/")
             for name in sorted(names):
                 if name.endswith((".c", ".h")):
                     found[f"{place}/{name}"] = f"{room}/{folder}"
@@ -101,14 +118,12 @@ def folder_doors(rows: Rows, files: dict[str, str]) -> Iterator[Violation]:
     for path, folder in files.items():
         if folder not in rows:
             yield path, 0, f"{folder} has no row in tests/tidy/rooms.txt"
-        room = folder.split("/")[0]
         with open(path, encoding="utf-8") as file:
             for number, line in enumerate(file, 1):
                 match = re.match(r'\s*#\s*include\s*"([^"]+)"', line)
                 if not match:
                     continue
-                places = (os.path.dirname(path), room_folder(room))
-                headers = [f"{place}/{match[1]}" for place in places]
+                headers = [f"{place}/{match[1]}" for place in include_roots(path)]
                 other = next((files[header] for header in headers if header in files), folder)
                 if other == folder:
                     continue

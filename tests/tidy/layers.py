@@ -5,12 +5,10 @@ import os
 import re
 from collections.abc import Callable, Iterator
 
-from doors import Violation, circles, module_folder
+from doors import Violation, circles, include_roots, protocol_of
 
 FOLDER_FILES_MAX = 40
 TYPE_NEUTRAL = ("src/node/paxos/", "src/node/txn/", "src/node/chunk/")
-# Every other folder of the edge holds a protocol, so a new one is checked without being listed.
-EDGE_SHARED = ("admin", "conn", "http", "text")
 # For each file, the files of the project that it includes, with the line of the directive.
 Includes = dict[str, dict[str, int]]
 
@@ -21,7 +19,8 @@ def read_includes() -> Includes:
              for path in glob.glob(pattern, recursive=True)]
     includes: Includes = {path: {} for path in sorted(paths)}
     for path, targets in includes.items():
-        places = (os.path.dirname(path), "include", "proto", module_folder(path))
+        own, *roots = include_roots(path)
+        places = (own, "include", "proto", *roots)
         with open(path, encoding="utf-8") as file:
             for number, line in enumerate(file, 1):
                 if match := re.match(r'\s*#\s*include\s*"([^"]+)"', line):
@@ -88,13 +87,8 @@ def type_neutral(includes: Includes) -> Iterator[Violation]:
                     yield path, line, f"{target} is or includes redis.h"
 
 
-def protocol_of(path: str) -> str | None:
-    match = re.match(r"src/frontends/edge/(\w+)/", path)
-    return match[1] if match and match[1] not in EDGE_SHARED else None
-
-
 def separate_protocols(includes: Includes) -> Iterator[Violation]:
-    """No protocol of src/frontends/edge includes a file of another one, directly or not."""
+    """No protocol in src/frontends includes a file of another one, directly or not."""
     for path, targets in includes.items():
         if own := protocol_of(path):
             for target, line in targets.items():

@@ -18,7 +18,7 @@ import sys
 
 import doors
 import layers
-from doors import module_folder
+from doors import include_roots, module_folder, protocol_of
 from pages import cited_pages
 
 FILE_LINES_MAX = 600
@@ -311,7 +311,7 @@ class Tidy:
             return None
         if source.path.startswith("src/") and any(
                 os.path.exists(os.path.join(place, name))
-                for place in (os.path.dirname(source.path), module_folder(source.path))):
+                for place in include_roots(source.path)):
             return None
         if name.endswith(".h") and (name[:-2] in doors or name[:-2] == room):
             return None
@@ -331,6 +331,8 @@ class Tidy:
                    if s.path.endswith(".c") and s.room not in ("main", "client")}
         for folder in sorted(folders):
             suite = "tests/unit" + folder.removeprefix(os.path.dirname(module_folder(folder)))
+            if protocol := protocol_of(folder):
+                suite = f"tests/unit/edge/{protocol}"
             if not glob.glob(f"{suite}/*_test.c"):
                 yield folder, 0, f"no tests in {suite}"
 

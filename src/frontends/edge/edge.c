@@ -115,7 +115,6 @@ void edge_set_wall_us(struct edge *edge, uint64_t wall_us)
         edge->uptime_ms += wall_us / 1000 - edge->wall_ms;
     edge->wall_us = wall_us;
     edge->wall_ms = wall_us / 1000;
-    edge->work = 0;
     if (!edge->born_ms)
         edge->born_ms = edge->wall_ms;
 }

@@ -41,8 +41,9 @@ void host_admit_init(struct host_admit *admit, uint64_t wait_max_ms)
 
 bool host_admit_counts(const struct op *op)
 {
-    return (op_is_kv(op) && !op_may_wait(op)) || op->kind == OP_UPDATE || op->kind == OP_LIST ||
-           op->kind == OP_COLLECTION || op->kind == OP_SCAN || op->kind == OP_RESTORE;
+    return (op_is_kv(op) && !op_may_wait(op)) || op->kind == OP_UPDATE || op->kind == OP_PROGRAM ||
+           op->kind == OP_LIST || op->kind == OP_COLLECTION || op->kind == OP_SCAN ||
+           op->kind == OP_RESTORE;
 }
 
 bool host_admit_is_laden(size_t size)

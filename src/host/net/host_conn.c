@@ -15,10 +15,9 @@
 #include "os/host_sys.h"
 #include "core/host_watch.h"
 
-#define LINGER_US INSTANT_S(1)        /* how long we read what a refused client is still sending */
-#define EXPIRE_STEP_US INSTANT_MS(1)  /* the same connection is not looked at more often */
-#define SCRIPT_SLICE_US INSTANT_MS(4) /* for the commands of one script in one loop iteration */
-#define CLAIM_MIN (16u << 10)         /* bytes of a request that are read even without memory */
+#define LINGER_US INSTANT_S(1)       /* how long we read what a refused client is still sending */
+#define EXPIRE_STEP_US INSTANT_MS(1) /* the same connection is not looked at more often */
+#define CLAIM_MIN (16u << 10)        /* bytes of a request that are read even without memory */
 /* With this many unsent bytes, the front end may hold back further output. */
 #define REFLUSH_SIZE (64u << 10)
 /* Bytes the kernel holds for a client that does not read them: its memory is for all of them. */
@@ -28,18 +27,16 @@
 
 /* --- tickets */
 
-static bool conn_is_scripted(const struct op *op)
-{
-    return op->kind == OP_PAUSE || (op->kind == OP_UPDATE && op->kv.txn.script);
-}
-
 /* The small ops of an upload count with its chunk, which follows without being admitted again. */
 static size_t host_request_size(const struct host_conn *conn, const struct op *op)
 {
     struct edge_client client;
 
     if (!edge_conn_is_uploading(conn->edge))
-        return op_is_kv(op) ? op->kv.body.size : op->kind == OP_RESTORE ? op->restore.rows.size : 0;
+        return op_is_kv(op)             ? op->kv.body.size
+               : op->kind == OP_PROGRAM ? op->program.text.size
+               : op->kind == OP_RESTORE ? op->restore.rows.size
+                                        : 0;
     edge_conn_show(conn->edge, &client);
     return client.unread;
 }
@@ -276,25 +273,6 @@ static __attribute__((noinline)) void host_conn_refuse(struct host_conn *conn, u
     metric_add(&conn->http->host->metrics, METRIC_REJECTED, 1);
 }
 
-/* Pauses a client until the next loop iteration if its script asks for that, or if the commands of
- * its script have taken long. The core answers those at once, so nothing else would run meanwhile.
- */
-static void host_conn_pace(struct host_conn *conn, const struct op *op)
-{
-    unsigned iteration = ev_iteration(conn->http->host->loop);
-    instant now = host_clock_now();
-
-    if (conn->slice_iteration != iteration) {
-        conn->slice_iteration = iteration;
-        conn->slice_began = now;
-    }
-    if (op->kind != OP_PAUSE &&
-        (now - conn->slice_began < SCRIPT_SLICE_US || !edge_conn_may_pause(conn->edge)))
-        return;
-    conn->is_paused = true;
-    heap_set(&conn->http->deadlines, &conn->in_deadlines, conn->http->host->now);
-}
-
 bool host_conn_next(struct host_conn *conn, bool is_refusing, struct event *event)
 {
     uint32_t slot;
@@ -304,8 +282,10 @@ bool host_conn_next(struct host_conn *conn, bool is_refusing, struct event *even
         struct host_request *request = NULL;
 
         conn->waiter.size = 0;
-        if (conn_is_scripted(&event->request.op))
-            host_conn_pace(conn, &event->request.op);
+        if (event->request.op.kind == OP_PAUSE) { /* until the next loop iteration */
+            conn->is_paused = true;
+            heap_set(&conn->http->deadlines, &conn->in_deadlines, conn->http->host->now);
+        }
         /* The client of a blocking query expects to wait, so time in the queue does no harm. */
         if (!is_refusing || !host_admit_counts(&event->request.op) ||
             edge_conn_is_polling(conn->edge, slot))

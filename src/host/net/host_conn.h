@@ -50,10 +50,8 @@ struct host_conn {
     instant seen_at;
     /* Where it came in, until it is known which HTTP it speaks. */
     const struct host_http_listener *door;
-    unsigned slice_iteration; /* the loop iteration in which its script last ran */
-    instant slice_began;      /* and since when */
-    bool is_paused;           /* it gives out no ops until its deadline, which is due */
-    const char *refusal;      /* NULL, or the limit_error to send when the TLS handshake ends */
+    bool is_paused;      /* it gives out no ops until its deadline, which is due */
+    const char *refusal; /* NULL, or the limit_error to send when the TLS handshake ends */
     bool is_tls;
     bool is_long_lived; /* as its listener */
     bool is_lane;       /* a stream of HTTP/2: its connection is counted */

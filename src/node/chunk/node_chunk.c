@@ -213,17 +213,21 @@ static void chunk_refuse(void *context, struct slice bytes, uint8_t name[CHUNK_N
     ((struct chunk_context *)context)->store.is_missing = true;
 }
 
+uint32_t node_chunks_inline_max(const struct node *node)
+{
+    return node->config.chunks_inline_max ? node->config.chunks_inline_max : CHUNKS_INLINE_MAX;
+}
+
 struct chunk_store *node_chunks_store(struct node *node, struct node_task *round)
 {
     struct chunk_context *context = effects_alloc(node->fx, sizeof *context);
-    uint32_t most = node->config.chunks_inline_max;
 
     *context = (struct chunk_context){node,
                                       round,
                                       {.read = chunk_read,
                                        .write = round ? chunk_write : chunk_refuse,
                                        .context = context,
-                                       .inline_max = most ? most : CHUNKS_INLINE_MAX}};
+                                       .inline_max = node_chunks_inline_max(node)}};
     context->store.has_deltas = round && node_space_is_together(node, round->op.ns) &&
                                 !node_history_is_on(node, round->op.ns);
     return &context->store;

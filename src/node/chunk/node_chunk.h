@@ -62,6 +62,8 @@ void node_chunks_free(struct node_task *round);
 
 /* --- node_chunk.c: outside a round */
 
+/* Returns the bytes that a value may store in its root. */
+uint32_t node_chunks_inline_max(const struct node *node);
 /* Returns a reference to a chunk, or NULL if it is not in this peer's memory. */
 struct blob *node_chunk_get(struct node *node, uint64_t hash_prefix, struct slice ns,
                             struct slice key, const uint8_t *name);

@@ -15,6 +15,9 @@ struct node_witnesses {
 /* node_listen_tell tells the clients of this peer that listen, and returns how many times. */
 uint32_t node_listen_tell(struct node *node, enum listen_kind kind, struct slice channel,
                           struct slice body);
+/* Reports a change to the clients that track the keys of a namespace. No key: any may have changed.
+ */
+void node_listen_changed(struct node *node, struct slice ns, struct slice key, uint64_t revision);
 /* node_listen_reach returns what node_listen_tell would, and sends nothing. */
 uint32_t node_listen_reach(struct node *node, enum listen_kind kind, struct slice channel);
 /* node_listen_fail disconnects the clients whose channel or pattern may cover a name that begins
@@ -29,6 +32,8 @@ bool node_listen_has_subscribers(const struct node *node);
 bool node_notes_want(struct node *node, const struct op *op);
 /* node_notes_keys has them told to LISTEN_KEYS; false: there is no room. */
 bool node_notes_keys(struct node *node, struct slice ns);
+/* Returns a revision that is no higher than that of any later change in a namespace. */
+uint64_t node_notes_floor(struct node *node, struct slice ns);
 /* Returns whether a subscription must wait, because changes could still be missed. */
 bool node_notes_delays(const struct node *node, const struct op *op);
 /* node_notes_rest ends what nobody listens to. */

@@ -350,6 +350,8 @@ static void listen_serve(struct node *node, const struct op *op, ticket asker, b
         listen_end_all(node, listener, op->subscribe.listen, result);
     if (listener)
         result->channels.subscriptions = listen_total(listener, op->subscribe.listen);
+    if (op->subscribe.listen == LISTEN_KEYS)
+        result->revision = node_notes_floor(node, op->ns);
     if (!op->subscribe.is_subscribe)
         node_notes_rest(node);
 }
@@ -517,6 +519,12 @@ uint32_t node_listen_tell(struct node *node, enum listen_kind kind, struct slice
                           struct slice body)
 {
     return listen_match(node, kind, name, &(struct result_heard){.channel = name, .body = body});
+}
+
+void node_listen_changed(struct node *node, struct slice ns, struct slice key, uint64_t revision)
+{
+    (void)listen_match(node, LISTEN_KEYS, ns,
+                       &(struct result_heard){.channel = ns, .body = key, .revision = revision});
 }
 
 uint32_t node_listen_reach(struct node *node, enum listen_kind kind, struct slice name)

@@ -128,7 +128,7 @@ static void notes_flush_tracking(struct node *node)
         is_degraded |= place_is_in_base(record->state) && !node_owner_is_up(node, record);
     for (uint32_t i = 0; is_degraded && i < channels->note_count; i++)
         if (channels->notes[i].is_keys)
-            (void)node_listen_tell(node, LISTEN_KEYS, notes_ns(&channels->notes[i]), SLICE_NONE);
+            node_listen_changed(node, notes_ns(&channels->notes[i]), SLICE_NONE, 0);
 }
 
 void node_notes_tick(struct node *node)
@@ -222,6 +222,15 @@ bool node_notes_keys(struct node *node, struct slice ns)
         return false;
     notes_update(node);
     return true;
+}
+
+/* Only a sequencer's revisions follow the time. Those of a Paxos round follow its ballot. */
+uint64_t node_notes_floor(struct node *node, struct slice ns)
+{
+    return node_space_is_together(node, ns) && node_clock_is_known(node) &&
+                   node_wall_ms(node) > WATCH_SKEW_MS
+               ? crdt_stamp_of(node_wall_ms(node) - WATCH_SKEW_MS)
+               : 1;
 }
 
 bool node_notes_delays(const struct node *node, const struct op *op)
@@ -359,7 +368,8 @@ void node_notes_tell(struct node *node, uint64_t watch, const struct result *res
         if (note->watch != watch)
             continue;
         if (note->is_keys)
-            (void)node_listen_tell(node, LISTEN_KEYS, notes_ns(note), result->watch.key);
+            node_listen_changed(node, notes_ns(note), result->watch.key,
+                                event == KEY_EVENT_EXPIRED ? 0 : result->revision);
         else if (result->watch.event == WATCH_RESET)
             notes_fail(node, note);
         else if (result->watch.key.size > 0 &&

@@ -13,9 +13,8 @@
  * that the other peers can detect that they have lost it (node_witness.c). In each other cell, one
  * peer forwards the message and does the same there, as in a listing (scan/node_span.c).
  *
- * A script's PUBLISH takes two requests. Before the commit, PUBLISH_CHECK checks for overload and
- * sends no message; PUBLISH_COUNT also counts the subscribers. That count takes the way of a
- * message, with the kind KIND_COUNT, and the real kind as its body.
+ * A program's PUBLISH may take two requests. Before the commit, PUBLISH_COUNT counts the
+ * subscribers. It takes the way of a message, with the kind KIND_COUNT and the real kind as body.
  * After the commit, PUBLISH_COMMITTED sends the message, and is never refused in advance. */
 #include "node_channel_impl.h"
 
@@ -155,7 +154,6 @@ static struct node_outcome said_failure(uint32_t acks, uint32_t required, bool i
 void node_publish(struct node *node, const struct op *op, ticket asker)
 {
     static const struct node_outcome busy = {.status = STATUS_OVERLOAD},
-                                     done = {.status = STATUS_OK},
                                      unknown = {.status = STATUS_DEADLINE,
                                                 .outcome = OUTCOME_UNKNOWN};
     struct node_witnesses witnesses = node_witnesses(node);
@@ -174,10 +172,6 @@ void node_publish(struct node *node, const struct op *op, ticket asker)
         struct node_outcome refused = said_failure(witnesses.reachable, witnesses.majority, false);
 
         (void)node_reply_client(node, op, asker, &refused);
-        return;
-    }
-    if (is_admitted && op->publish.mode == PUBLISH_CHECK) {
-        (void)node_reply_client(node, op, asker, &done);
         return;
     }
     if (op->publish.mode == PUBLISH_COUNT) {

@@ -50,8 +50,7 @@ static bool local_get(struct node *node, const struct op *op, ticket asker)
         owners.target_count != owners.base_count)
         return false;
     outcome.total = owners.base_count;
-    if (node_row_read(node, row_key) || node_atomic_holds(node, row_key) ||
-        node_row_is_quarantined(node, row_key))
+    if (node_row_read(node, row_key) || node_row_is_quarantined(node, row_key))
         return false;
     status = node_row_get(node, row_key, false, &outcome.object);
     if ((status != STATUS_OK && status != STATUS_MISSING) ||

@@ -21,6 +21,7 @@
 #define REPLY_FIXED 5u
 
 enum walk_mode { WALK_PAGE, WALK_SNAPSHOT, WALK_COUNT };
+#define WALK_UNCONFIRMED 0x80u /* added to the mode: the result does not wait for a commit */
 
 struct walk_key {
     struct slice key;
@@ -49,7 +50,9 @@ struct slice node_log_names_request(struct node *node, const struct op_list *lis
 {
     struct writer out = effects_writer(node->fx, 7 + list->prefix.size + list->after.size);
 
-    write_u8(&out, !list->is_snapshot ? WALK_PAGE : list->is_count ? WALK_COUNT : WALK_SNAPSHOT);
+    write_u8(&out, !list->is_snapshot ? WALK_PAGE | (list->is_unconfirmed ? WALK_UNCONFIRMED : 0)
+                   : list->is_count   ? WALK_COUNT
+                                      : WALK_SNAPSHOT);
     write_u32(&out, list->is_snapshot ? LIST_SNAPSHOT_MAX
                     : list->limit     ? list->limit
                                       : LIST_LIMIT_DEFAULT);
@@ -207,7 +210,7 @@ static void walk_answer_count(struct node *node, struct node_log *log, struct no
 static bool walk_begin(struct node *node, struct node_log *log, struct node_task *task)
 {
     struct reader in = reader_over(task->op.kv.body);
-    enum walk_mode mode = (enum walk_mode)read_u8(&in);
+    enum walk_mode mode = (enum walk_mode)(read_u8(&in) & ~WALK_UNCONFIRMED);
     uint32_t limit = read_u32(&in);
     size_t prefix_size = read_slice(&in, read_u16(&in)).size;
     bool can_walk = log->walk_count < WALKS_MAX && walk_is_possible(node, log);
@@ -341,7 +344,9 @@ static void walk_end(struct node *node, struct node_log *log, struct log_walk *w
                  !walk_answer(node, log, walk, task, bound)))
         task->coord.verdict = STATUS_UNSUPPORTED;
     walk_free(log, walk);
-    if (task)
+    if (task && task->op.kv.body.data[0] & WALK_UNCONFIRMED && task->kind == TASK_CLIENT)
+        node_task_call(task, logged, node, task, &(struct node_outcome){.status = STATUS_OK});
+    else if (task)
         node_log_await_commit(node, log, task);
 }
 

@@ -225,8 +225,6 @@ static bool lease_is_pausable(const struct node *node, const struct op *op)
 {
     if (op_is_update(op, UPDATE_EDIT))
         return !node->value_type->is_read_only(op->kv.body);
-    if (op_is_update(op, UPDATE_TXN))
-        return op->kv.txn.script == SCRIPT_NONE || op->kv.txn.script == SCRIPT_COMMIT;
     return node_op_is_write(op) && !op_is_update(op, UPDATE_TABLE);
 }
 

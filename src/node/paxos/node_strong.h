@@ -81,8 +81,4 @@ void node_strong_take_over(struct node *node, const struct node_task *task, uint
 
 /* --- node_strong_lease.c */
 
-/* Continues a request with node_op_is_direct after it has waited for the log. */
-void node_direct_logged(struct node *node, struct node_task *task,
-                        const struct node_outcome *outcome);
-
 #endif

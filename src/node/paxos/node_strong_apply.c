@@ -195,17 +195,6 @@ static bool apply_remember_refusal(struct node_task *task, struct crdt_order *or
     return true;
 }
 
-/* Returns whether the last step of an edit undoes the others, as in the query of a script. */
-static bool apply_rolls_back(struct slice steps)
-{
-    struct reader in = reader_over(steps);
-    bool is_rollback = false;
-
-    while (reader_left(&in) > 0 && !in.is_bad)
-        is_rollback = edit_take(&in).kind == EDIT_ROLLBACK;
-    return is_rollback;
-}
-
 /* A read can run again at any time, so the row need not remember it. It must not, either: a long
  * answer is not kept, and a remembered answer would be returned with a later revision. */
 static bool apply_only_reads(const struct node *node, const struct op *op)
@@ -213,7 +202,7 @@ static bool apply_only_reads(const struct node *node, const struct op *op)
     if (op_is_update(op, UPDATE_TXN))
         return node_op_is_step(op, TXN_READ) || node_op_is_step(op, TXN_WAIT);
     return op->kind == OP_UPDATE && op->kv.update == UPDATE_EDIT &&
-           (node->value_type->is_read_only(op->kv.body) || apply_rolls_back(op->kv.body));
+           node->value_type->is_read_only(op->kv.body);
 }
 
 /* Applies one request. Returns whether the row must be written. */
@@ -356,9 +345,8 @@ static struct node_task *apply_next(struct node *node, struct node_task *round,
     if (order->lock.stamp == 0)
         node_strong_unblock(round);
     list_drain (struct node_task, task, &round->round.waiting, in_load) {
-        if (node_participant_blocks(node, task, &node->object_b, order))
-            node_strong_note_waiter(node, round);
-        else if (!node_strong_file_blocks(node, task, &node->object_b))
+        if (!node_participant_blocks(node, task, &node->object_b, order) &&
+            !node_strong_file_blocks(node, task, &node->object_b))
             return task;
         list_push_back(&round->round.blocked, &task->in_load);
     }

@@ -45,7 +45,6 @@ enum status node_strong_run_steps(struct node *node, struct node_task *task,
     call.clock = &node->script_clock;
     call.chunks = node_chunks_store(node, round);
     call.events = node_notify_classes(node, task->op.ns) ? &events : NULL;
-    call.script_calls = task->coord.is_dry_run ? NULL : node->metrics.script_calls;
     call.expired_parts =
         task->coord.is_dry_run ? NULL : &node->metrics.values[METRIC_FIELDS_EXPIRED];
     events.count = 0;

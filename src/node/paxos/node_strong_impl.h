@@ -2,10 +2,8 @@
 #ifndef GOSSAMER_NODE_STRONG_IMPL_H
 #define GOSSAMER_NODE_STRONG_IMPL_H
 
-#include "node_strong.h"
-#include "events/node_channel.h"
+#include "node_strong_executor.h"
 #include "gc/node_gc.h"
-#include "kv/node_request.h"
 
 #define ANSWERS_MAX (VALUE_SIZE_MAX - 32u) /* bytes; with their header they must fit in a value */
 #define ATTEMPT_US INSTANT_S(2)            /* timeout of one phase of a round */
@@ -15,8 +13,6 @@
 
 /* Queues a task for a round on its key, whose ballot will be above `floor`. */
 void node_strong_enqueue(struct node *node, struct node_task *task, uint64_t floor);
-/* Starts an attempt if any task is waiting. */
-void node_round_start(struct node *node, struct node_task *round);
 /* Returns the deadline of a phase that begins now, and transfers `round->object`. */
 instant node_round_deadline(const struct node *node, const struct node_task *round);
 /* Backs off after a failed attempt. */
@@ -43,12 +39,10 @@ void node_proposer_fetch(struct node *node, struct node_task *round);
 void node_proposer_finish(struct node *node, struct node_task *round,
                           const struct node_outcome *outcome, const struct quorum_output *done);
 
-/* --- node_strong_together.c, node_strong_direct.c */
+/* --- node_strong_together.c */
 
 /* Runs one attempt of a round in a `together` namespace. */
 void node_together_attempt(struct node *node, struct node_task *round);
-/* Runs a request with node_op_is_direct. */
-void node_direct_begin(struct node *node, struct node_task *task);
 
 /* --- node_strong_acceptor.c */
 
@@ -93,31 +87,10 @@ bool node_strong_apply(struct node *node, struct node_task *round);
 /* Replies to the tasks of the batch, after a quorum has accepted or confirmed their version. */
 void node_strong_reply(struct node *node, struct node_task *round,
                        const struct node_outcome *outcome, const struct quorum_output *done);
-/* Returns whether another peer may also have received a change, or a version that includes it. */
-bool node_strong_may_be_duplicated(const struct node_task *task);
-/* Returns whether a change whose name is not listed is certain not to have been applied, if the
- * names up to `forgot` may be missing. Otherwise it sets the task's verdict. */
-bool node_strong_is_new(struct node *node, struct node_task *task, uint64_t forgot);
-/* Replies to one such task. `common` has the counts of the replicas. */
-void node_strong_reply_to(struct node *node, struct node_task *task,
-                          const struct node_outcome *common);
 /* Puts the tasks that a lock has blocked at the front of the waiting tasks. */
 void node_strong_unblock(struct node_task *round);
-/* Wakes the tasks that wait for a change, except for those in the queue of consumers. */
-void node_strong_unpark(struct node_task *round);
 
 /* --- node_strong_edit.c, node_strong_table.c, node_strong_restore.c, node_strong_participant.c */
-
-/* What the steps of an edit have answered, and the revision at which they did. */
-struct strong_answers {
-    struct buffer bytes;
-    uint64_t revision;
-};
-/* Like node_strong_edit, but appends the answers to the buffer of the caller. `round` holds the
- * chunks, and may be NULL. */
-enum status node_strong_run_steps(struct node *node, struct node_task *task,
-                                  struct node_task *round, struct crdt_object *object,
-                                  struct strong_answers *answers);
 
 /* Each of these applies one kind of change to `object`, and sets the task's answer. OK: the row
  * must be written. NOT_MODIFIED: there is only an answer. */
@@ -137,8 +110,6 @@ bool node_strong_edit_replay(struct node_task *task, const struct crdt_once *kno
 bool node_strong_table_admits(const struct crdt_object *object, struct slice request);
 /* Answers a retried table request whose first reply is lost. */
 void node_strong_table_replay(struct node_task *task, const struct crdt_once *known);
-/* Returns whether a task requests a lock for an optional transaction. */
-bool node_participant_is_optional(const struct node_task *task);
 /* Returns whether a task must wait until the key is unlocked. */
 bool node_participant_blocks(struct node *node, struct node_task *task,
                              const struct crdt_object *object, const struct crdt_order *order);
@@ -152,13 +123,6 @@ bool node_participant_waits(struct node *node, struct node_task *task,
  * returns to the waiting tasks when it is to be answered. */
 bool node_queue_holds(struct node *node, struct node_task *round, struct node_task *task,
                       const struct crdt_object *object);
-/* Notes the ticket of a request that is about to be applied, and returns the body to apply. If the
- * request must defer to a waiter, that body begins with a false condition. */
-struct slice node_queue_screen(struct node *node, struct node_task *round,
-                               const struct node_task *task, const struct crdt_object *object);
-/* Wakes the next waiters after a request has been applied. */
-void node_queue_applied(struct node *node, struct node_task *round,
-                        const struct crdt_object *object, bool has_changed);
 /* Returns when a wait or the reservation expires, or INSTANT_NEVER if there is neither. */
 instant node_queue_deadline(const struct node *node, const struct node_task *round);
 /* Moves the last waiter to the waiting tasks, so that the round reads the key again. */
@@ -211,10 +175,6 @@ bool node_strong_file_blocks(struct node *node, struct node_task *task,
 
 /* Returns whether too few replicas of a task's key have space for new data. */
 bool node_strong_lacks_space(struct node *node, const struct node_task *task);
-/* Checks a task's change from `before` to `after` against free disk space and the quota of its
- * namespace. Returns OK, NO_SPACE or QUOTA. */
-enum status node_strong_admits(struct node *node, struct node_task *task,
-                               const struct crdt_object *before, const struct crdt_object *after);
 /* Returns whether the version that a round proposes may be stored on nearly full disks. */
 bool node_strong_may_use_reserve(const struct node_task *round);
 /* Returns whether a round is needed for more than to repair this peer's own copy. */
@@ -225,18 +185,6 @@ bool node_strong_only_reads(struct node *node, const struct node_task *round);
 /* Names the full replicas in the outcome of a change that was refused with NO_SPACE. */
 void node_strong_name_full(struct node *node, const struct node_task *task,
                            struct node_outcome *outcome);
-
-/* --- node_strong_optional.c */
-
-#define CONTENDED_SLOTS 1024u
-struct strong_contended {
-    uint64_t row; /* the id of the row */
-    instant until;
-};
-/* Notes that a lock on the round's key has delayed another request. */
-void node_strong_note_waiter(struct node *node, const struct node_task *round);
-/* Fails the waiting requests for optional locks that the key declines. False: there are none. */
-bool node_strong_decline(struct node *node, struct node_task *round, size_t row_size);
 
 /* --- node_strong_handover.c */
 
@@ -284,7 +232,6 @@ struct node_strong {
     uint32_t chosen_slots;
     uint32_t chosen_evicted; /* since the table was last enlarged */
     struct strong_proposers proposers;
-    struct strong_contended contended[CONTENDED_SLOTS];
 };
 /* These allocate the state at its first use. NULL: out of memory. */
 struct node_strong *node_strong_state(struct node *node);
@@ -304,14 +251,7 @@ bool node_strong_is_chosen(const struct node *node, const struct strong_chosen *
 void node_strong_grow_chosen(struct node *node);
 /* Returns a new ballot above `floor`. */
 uint64_t node_strong_ballot(struct node *node, uint64_t floor);
-/* Returns a timestamp above all that were garbage collected from the task's partition. */
-uint64_t node_strong_collected(struct node *node, const struct node_task *task);
-/* Returns the next version for the task's key in a log, which is above `floor`. */
-uint64_t node_together_version(struct node *node, struct node_log *log,
-                               const struct node_task *task, uint64_t floor);
 /* Returns whether this peer may act as an acceptor of the key: it has lost no promise for it. */
 bool node_strong_may_vote(struct node *node, const struct node_task *task);
-/* Returns the round on a task's key, or NULL. */
-struct node_task *node_strong_round(const struct node *node, const struct node_task *task);
 
 #endif

@@ -37,15 +37,6 @@ static bool key_is_delete(const struct txn_message *message)
     return message->step == TXN_LOCK && key_is_marked(message);
 }
 
-bool node_participant_is_optional(const struct node_task *task)
-{
-    struct txn_message message;
-
-    return task->op.kind == OP_UPDATE && task->op.kv.update == UPDATE_TXN &&
-           txn_message_take(task->op.kv.body, &message) && message.step == TXN_TRY_LOCK &&
-           key_is_marked(&message);
-}
-
 /* Returns whether a task is a read by the garbage collector that would abort a running large
  * deletion. Its result is unused, so this only decides when the lock is broken. */
 static bool key_spares_delete(struct node *node, const struct node_task *task,

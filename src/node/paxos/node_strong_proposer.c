@@ -117,8 +117,6 @@ void node_proposer_loaded(struct node *node, struct node_task *round, enum statu
     if ((status != STATUS_OK && status != STATUS_MISSING && status != STATUS_CORRUPT) ||
         node_gc_is_purging(node, round->hash_prefix)) {
         node_round_retry(node, round, STATUS_LAYOUT);
-    } else if (round->round.phase == ROUND_LOAD && node_strong_decline(node, round, row.size)) {
-        node_round_start(node, round); /* for the remaining tasks */
     } else if (round->round.phase == ROUND_LOAD && is_found &&
                crdt_order_promised(&node->object_a) ==
                    crdt_order_ballot(crdt_order_version(&node->object_a)) &&
@@ -169,8 +167,6 @@ static void round_prepare(struct node *node, struct node_task *round, const stru
     uint64_t floor = node_strong_promised(node, round);
     bool is_absent;
 
-    if (crdt_order_is_locked(ours))
-        node_strong_note_waiter(node, round); /* probably at another peer, which took the ballot */
     floor = floor > round->round.ballot_floor ? floor : round->round.ballot_floor;
     round->round.ballot = node_strong_ballot(node, floor);
     round->round.ballot_floor = round->round.version = round->round.ballot;

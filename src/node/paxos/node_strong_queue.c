@@ -70,7 +70,6 @@ static void queue_reserve(struct node *node, struct node_task *round, const stru
     round->round.reserved = (struct round_reservation){.ticket = wait->ticket,
                                                        .name = wait->name,
                                                        .until = queue_claim_expiry(node),
-                                                       .is_shared = wait->flags & TICKET_SHARES,
                                                        .is_open = wait->flags & TICKET_DEFERS};
 }
 
@@ -119,14 +118,11 @@ static uint32_t queue_allowance(const struct node *node, struct task_round *roun
     return round->misses > 1 ? 1u << 2 * (round->misses - 1) : 1;
 }
 
-/* Consecutive waiters from one peer share a reservation, so that the peer can batch them. So do
- * consecutive waiters that have deferred, whose pops cannot conflict. */
+/* Consecutive waiters that have deferred share a reservation, because their pops cannot conflict.
+ */
 static bool queue_shares(const struct round_reservation *reserved, const struct task_wait *wait)
 {
-    if (wait->flags & TICKET_DEFERS)
-        return reserved->is_open;
-    return reserved->is_shared && wait->flags & TICKET_SHARES &&
-           node_txn_is_from(&wait->name, reserved->name.actor);
+    return wait->flags & TICKET_DEFERS && reserved->is_open;
 }
 
 /* Wakes the first waiter of a consumer group, which reads the stream on behalf of the others. If it
@@ -183,8 +179,6 @@ static void queue_advance(struct node *node, struct node_task *round,
         }
         is_first &= wait->ticket <= expected;
         is_next = is_first && allowed > 0;
-        if (!has_backlog) /* they would race for the few elements */
-            wait->flags &= (uint8_t)~TICKET_SHARES;
         if (wait->flags & TICKET_DEFERS && is_empty) {
             if (wait->outcome != WAIT_NOT_NEEDED) /* it will find nothing, and wait again */
                 queue_expect(node, &round->round, wait->ticket, wait->name.stamp);
@@ -344,13 +338,17 @@ struct slice node_queue_screen(struct node *node, struct node_task *round,
         reserved->is_used |= own.number == reserved->ticket;
         round->round.misses = 0;
     }
-    if (!op_is_update(&task->op, UPDATE_EDIT) || !(own.flags & TICKET_DEFERS) ||
-        own.number == reserved->ticket ||
+    if (message.step > TXN_LOCK || !(own.flags & TICKET_DEFERS) || own.number == reserved->ticket ||
         own.number <= queue_first_claim(node, &round->round, object))
         return body;
     out = effects_writer(node->fx, EDIT_STEP_SIZE + body.size);
     edit_put(&out, &(struct edit_step){.kind = EDIT_IF_REVISION, .number = -1});
-    write_slice(&out, body);
+    write_slice(&out, message.then);
+    message.then = writer_done(&out);
+    if (op_is_update(&task->op, UPDATE_EDIT))
+        return message.then;
+    out = effects_writer(node->fx, EDIT_STEP_SIZE + body.size + TXN_MESSAGE_SIZE);
+    txn_message_put(&out, &message);
     return writer_done(&out);
 }
 
@@ -359,6 +357,7 @@ void node_queue_applied(struct node *node, struct node_task *round,
 {
     if (has_changed && round->round.reserved.is_used)
         round->round.reserved.ticket = 0;
+    round->round.reserved.is_used = false; /* only the waiter's own change ends its reservation */
     if (!list_is_empty(&round->round.queue))
         queue_advance(node, round, object);
 }

@@ -66,7 +66,7 @@ void node_strong_propose(struct node *node, struct node_task *task)
     if (node_strong_lacks_replica(node, task))
         node_task_fail(node, task, STATUS_UNREACHABLE);
     else if (node_op_is_direct(&task->op))
-        node_direct_begin(node, task);
+        node->above->run_direct(node, task);
     else
         node_strong_enqueue(node, task, 0);
 }

@@ -134,6 +134,16 @@ uint64_t node_together_version(struct node *node, struct node_log *log,
     return node_log_version(node, log, floor > collected ? floor : collected);
 }
 
+bool node_strong_open(struct node *node)
+{
+    return node_strong_state(node) != NULL;
+}
+
+bool node_strong_has_rounds(const struct node *node)
+{
+    return node->state.strong->rounds.count > 0;
+}
+
 struct strong_proposers *node_strong_proposers(struct node *node)
 {
     return node_strong_state(node) ? &node->state.strong->proposers : NULL;
@@ -143,7 +153,7 @@ struct node_task *node_strong_round(const struct node *node, const struct node_t
 {
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
 
-    return node->state.strong->rounds.count > 0
+    return node_strong_has_rounds(node)
                ? map_get(&node->state.strong->rounds, node_task_key(task, buffer))
                : NULL;
 }

@@ -284,3 +284,8 @@ const struct node_subsystem node_quotas_subsystem = {.booted = node_quota_follow
                                                      .row_stored = node_quota_stored,
                                                      .row_collected = node_quota_collected,
                                                      .space_changed = quotas_space_changed};
+
+bool node_is_out_of_quota(const struct node *node, struct slice ns)
+{
+    return !node_quota_has_space(node, ns, HASH_PREFIX_SIZE + ns.size + STORE_RECORD_HEADER);
+}

@@ -16,6 +16,8 @@ struct node_above {
     /* --- from requests to consensus, which itself is built on requests */
     /* The coordinator hands an operation on a strong key to the proposer. */
     void (*propose)(struct node *node, struct node_task *task);
+    /* The proposer hands a direct request to the sequencer's executor. */
+    void (*run_direct)(struct node *node, struct node_task *task);
     /* A replica hands a write of a strong key to the acceptor, with the present row. */
     void (*accept)(struct node *node, struct node_task *task, enum status status, struct slice row);
     /* Returns the owner that should propose a change; 0: the first one. */

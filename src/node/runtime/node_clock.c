@@ -479,6 +479,7 @@ static bool clock_is_unfit(struct node *node, const struct op *op)
     case OP_BACKUPS:
         return op->backups.is_write && !node_clock_is_known(node);
     case OP_INVITE:
+    case OP_PROGRAM:
     case OP_ROLLBACK:
     case OP_SQL:
         return !node_clock_is_known(node);

@@ -35,15 +35,10 @@ static inline struct slice node_task_key(const struct node_task *task, uint8_t *
 /* --- node_atomic.c */
 
 /* Joins all writes among the effects from index `first` on into one atomic write. There must be
- * at least one. Each of them still finishes in node_stored, with the same status. Unless they are
- * isolated, their rows can be loaded meanwhile, like those of any write. */
-void node_atomic_join(struct node *node, uint32_t first, bool is_isolated);
-/* Resumes the tasks that wait for the rows of an atomic write, all parts of which have finished. */
-void node_atomic_end(struct node *node);
+ * at least one. Each of them still finishes in node_stored, with the same status. */
+void node_atomic_join(struct node *node, uint32_t first);
 /* Returns the newest queued write of a row, or NULL. */
 const struct node_write *node_row_write(const struct node *node, struct slice row_key);
-/* Returns whether a row must not be loaded, because an atomic write of it is in flight. */
-bool node_atomic_holds(const struct node *node, struct slice row_key);
 
 /* --- node_balance.c */
 

@@ -20,9 +20,7 @@ struct node_io {
     struct pool reads;
     struct map read_by_key; /* the reads of single rows */
     uint64_t write_ticket, read_ticket;
-    struct list atomic_waiters; /* tasks that wait for a row of an atomic write */
-    uint32_t atomic_writes;     /* in flight */
-    uint64_t busy_us;           /* node_busy_us */
+    uint64_t busy_us; /* node_busy_us */
     struct node_journal journal;
     bool is_reopening;
     struct node_damage damage;

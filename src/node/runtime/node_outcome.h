@@ -15,6 +15,7 @@ struct node_outcome {
     uint8_t acks, required, total;
     bool is_created;
     bool is_unchanged; /* an update of a HyperLogLog has raised no register */
+    uint64_t held;     /* the number of a transaction that keeps its locks */
     bool is_repeat;    /* an earlier attempt of an eventual write may have been applied */
     bool is_final;     /* the outcome is unknown, and no retry can learn it */
     uint64_t etag, expires;

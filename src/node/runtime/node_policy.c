@@ -165,7 +165,7 @@ bool node_history_forbids(const struct node *node, const struct op *op)
     if (op_is_update(op, UPDATE_TXN) && op->kv.is_multi_row) {
         for (struct reader in = reader_over(op->kv.body); txn_part_take(&in, &part);)
             if (node_history_is_locked(node, part.ns) &&
-                (op->kv.txn.script || part.type != UPDATE_EDIT || part.other.size > 0 ||
+                (part.type != UPDATE_EDIT || part.other.size > 0 ||
                  !policy_only_reads(node, part.then)))
                 return true;
         return false;

@@ -130,10 +130,6 @@ bool node_row_wait(struct node *node, struct node_task *task, struct slice row_k
     task->old.awaits_head = (task->kind == TASK_GET || task->kind == TASK_PUT) &&
                             !task->old.needs_body && node->history.on_count == 0 &&
                             node->state.io->cache.limit > 0;
-    if (node_atomic_holds(node, row_key)) {
-        list_push_back(&node->state.io->atomic_waiters, &task->in_load);
-        return true;
-    }
     if (!read) {
         struct store_range range = {
             .family = STORE_OBJ, .from = row_key, .rows_max = 1, .is_brief = task->old.awaits_head};

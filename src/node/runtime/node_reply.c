@@ -193,6 +193,7 @@ struct result *node_reply_client(struct node *node, const struct op *op, ticket 
     result->is_created = outcome->is_created;
     result->is_unchanged = outcome->is_unchanged;
     result->is_repeat = outcome->is_repeat;
+    result->lock = outcome->held;
     result->is_final = outcome->is_final;
     result->lacks_time = outcome->status == STATUS_UNREACHABLE && !node_clock_is_known(node);
     result->acks = outcome->acks;
@@ -223,9 +224,11 @@ struct result *node_reply_client(struct node *node, const struct op *op, ticket 
     }
     if (asker >= TICKET_OWN) {
         struct node_own_reply *own = effects_alloc(node->fx, sizeof(*own));
+        struct node_own_reply **list =
+            asker >= TICKET_OWN_PROGRAM ? &node->program_replies : &node->own_replies;
 
-        *own = (struct node_own_reply){node->own_replies, asker, result};
-        node->own_replies = own;
+        *own = (struct node_own_reply){*list, asker, result};
+        *list = own;
         return result;
     }
     effect = effects_push(node->fx, EFFECT_REPLY);

@@ -119,7 +119,6 @@ struct node_write {
                  enum status status); /* or NULL */
     uint64_t next_joined;             /* the ticket of the next write in the same effect; 0: none */
     bool is_joined;                   /* it is part of an atomic write (node_atomic.c) */
-    bool is_isolated;                 /* and tasks wait for its row until it has finished */
     bool is_dependent; /* it contains a row of a queued atomic write, without the other rows */
     bool is_object;
     bool is_delete; /* of the row and its index row; `record` is empty */
@@ -180,9 +179,10 @@ struct node_read {
     struct blob *head_key; /* ROWS: it is read into `rows`, and then the range from `until` */
 };
 
-/* The request ids from here on belong to the node's own flows (restore/node_rollback.c). Their
- * results are not effects, but wait in a list until the end of the step. */
+/* The request ids from here on belong to the node's own flows: rollbacks, and then programs.
+ * Their results are not effects, but wait in a list until the end of the step. */
 #define TICKET_OWN (UINT64_C(0xFF) << 56)
+#define TICKET_OWN_PROGRAM (TICKET_OWN | UINT64_C(1) << 55)
 struct node_own_reply {
     struct node_own_reply *next;
     ticket id;
@@ -206,7 +206,7 @@ struct node {
     /* the step that is running */
     struct effects *fx;
     struct node_unproved unproved;
-    struct node_own_reply *own_replies; /* the latest first */
+    struct node_own_reply *own_replies, *program_replies; /* the latest first */
     /* time */
     instant now, started;           /* started: when the store was first open */
     instant woke;                   /* after it last stalled; 0: it never did */

@@ -266,7 +266,7 @@ enum status node_write_object(struct node *node, struct node_task *task, struct 
         node_retain_written(node, task, status == STATUS_OK ? object : NULL, retained == STATUS_OK);
     task->old.retained = NULL;
     if (retained == STATUS_OK && status == STATUS_OK)
-        node_atomic_join(node, first, false);
+        node_atomic_join(node, first);
     return status;
 }
 
@@ -397,7 +397,6 @@ static bool io_open(struct node *node)
     uint32_t capacity = node->tasks.capacity;
 
     node->ports.entropy.fill(node->ports.entropy.context, io->map_seed, HASH_SEED_SIZE);
-    list_init(&io->atomic_waiters);
     node_map_init(node, &io->read_by_key, capacity);
     node->pending = store_pending_new(capacity + GC_ROUNDS_MAX * GC_CHUNK_ROWS);
     return node->pending && node_cache_open(node, bytes_load_u64(io->map_seed)) &&

@@ -169,9 +169,8 @@ struct round_reservation {
     uint64_t ticket; /* 0: there is no reservation */
     struct dot name; /* of the client's wait */
     instant until;
-    bool is_shared; /* as TICKET_SHARES */
-    bool is_open;   /* its holder has deferred, and later clients need not defer to it */
-    bool is_used;   /* the client's request has arrived, so the next change ends the reservation */
+    bool is_open; /* its holder has deferred, and later clients need not defer to it */
+    bool is_used; /* the client's request has arrived, so the next change ends the reservation */
 };
 
 #define ROUND_RENEWALS 4u /* the lowest tickets; later waiters are back before these are served */

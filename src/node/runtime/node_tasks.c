@@ -349,7 +349,7 @@ void node_task_load(struct node *node, struct node_task *task)
     if (task->old.returning == RETURNING_UNKNOWN && node_retain_is_returning(node, task) &&
         !task_load_root(node, task))
         return;
-    if (!node_row_read(node, row_key) && !node_atomic_holds(node, row_key))
+    if (!node_row_read(node, row_key))
         status = node_head_row(node, task, row_key, &object);
     if (status != STATUS_COLD)
         task_row(node, task, status, object);

@@ -8,9 +8,6 @@
  *                  written to it is final.
  *   name           The unique id of a transaction, which its locks carry. It locates the record.
  *   recovery       Another peer finishes a transaction whose coordinator has failed.
- *   script         An interactive, optimistic transaction (docs/internals/scripts.md). It runs on
- *                  working copies, and is validated when its keys are locked.
- *   working copy   This peer's private copy of a key, with the uncommitted changes of scripts.
  *
  * The coordinator sends each message (txn.h) as an ordinary update of one key, and so never calls
  * node/paxos. There, node_strong_participant.c handles the message inside a Paxos round, and the
@@ -27,13 +24,14 @@
 
 /* Starts the transaction that a client has requested, or pauses it until the time is known. */
 void node_txn_begin(struct node *node, struct node_task *task);
-/* Handles the timeout of a task that belongs to a transaction or a script. */
+/* Handles the timeout of a task that belongs to a transaction. */
 void node_txn_expired(struct node *node, struct node_task *task);
-
-/* --- node_txn_script.c */
-
-/* Handles a query or the commit of a script (enum script_step). */
-void node_script_begin(struct node *node, struct node_task *task);
+/* Returns the answers of a key whose conditions were false, in a transaction that holds its locks
+ * (op.kv.txn.holds_locks). For any other key or transaction, the slice is empty. */
+struct slice node_txn_vote(const struct node *node, uint64_t number, struct slice ns,
+                           struct slice key);
+/* Unlocks the keys of such a transaction, unless a request has resumed it. */
+void node_txn_release(struct node *node, uint64_t number);
 
 /* --- node_txn_state.c */
 

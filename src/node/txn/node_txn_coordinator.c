@@ -45,7 +45,7 @@ static void txn_start(struct node *node, struct node_txn *txn, bool will_lock)
         blob_drop(&txn->keys[i].answer); /* a read may be outdated when the key is locked */
     }
     txn->is_then = true;
-    txn->busy = txn->is_optional ? txn->count : node_txn_hot(node, txn);
+    txn->busy = node_txn_hot(node, txn);
     txn_enter(txn, txn->busy < txn->count ? PHASE_BACK_OFF : PHASE_LOCK);
     txn->next = txn->busy < txn->count ? txn->busy : 0;
 }
@@ -57,8 +57,10 @@ static void txn_start_ready(struct node *node)
     if (node->state.txns->is_starting)
         return;
     node->state.txns->is_starting = true;
-    list_drain (struct node_txn, txn, &node->state.txns->ready, in_queue)
-        node_txn_start(node, txn);
+    list_drain (struct node_txn, txn, &node->state.txns->ready, in_queue) {
+        txn_start(node, txn, true);
+        txn_run(node, txn);
+    }
     node->state.txns->is_starting = false;
 }
 
@@ -77,12 +79,36 @@ static void txn_wait(struct node *node, struct node_txn *txn)
     node_txn_enter(node, txn, PHASE_WAIT);
 }
 
+static struct node_txn *txn_held(const struct node *node, uint64_t number)
+{
+    struct node_txn *txn = node_txn_find(node, number);
+
+    return txn && txn->phase == PHASE_HOLD ? txn : NULL;
+}
+
+struct slice node_txn_vote(const struct node *node, uint64_t number, struct slice ns,
+                           struct slice key)
+{
+    struct node_txn *txn = txn_held(node, number);
+    const struct txn_key *found =
+        txn ? node_txn_key(txn, &(struct txn_part){.ns = ns, .key = key}) : NULL;
+
+    return found ? blob_slice(found->answer) : SLICE_NONE;
+}
+
+void node_txn_release(struct node *node, uint64_t number)
+{
+    if (txn_held(node, number))
+        node_txn_enter(node, txn_held(node, number), PHASE_UNLOCK);
+}
+
 void node_txn_begin(struct node *node, struct node_task *task)
 {
     static const struct task_handlers handlers = {.begin = node_txn_begin};
     uint32_t keys = txn_count(task->op.kv.body);
     enum status error = STATUS_OVERLOAD;
-    struct node_txn *txn = NULL;
+    struct node_txn *txn = NULL, *held;
+    bool is_resumed;
 
     task->handlers = &handlers;
     if (node_clock_holds(node, task))
@@ -101,16 +127,15 @@ void node_txn_begin(struct node *node, struct node_task *task)
         txn = node_txn_new(node, node_txn_with_idempotency(node, task), &error);
     if (txn && node_txn_send_direct(node, task, txn))
         return;
-    if (txn && task->op.kv.txn.is_optional && !node_txn_is_worthwhile(node, txn)) {
-        node_txn_free(node, txn);
-        txn = NULL;
-        error = STATUS_CONFLICT;
-    }
     if (!txn) {
         node_finish(node, task,
                     &(struct node_outcome){.status = error, .outcome = OUTCOME_NOT_STORED});
         return;
     }
+    held = txn_held(node, task->op.kv.txn.resumes);
+    is_resumed = held && node_txn_inherit(node, txn, held);
+    if (!is_resumed)
+        node_txn_release(node, task->op.kv.txn.resumes);
     node_task_go(task, STEP_GROUP);
     node_txn_add_time(node, task, txn->count);
     task->txn = txn->number;
@@ -118,27 +143,18 @@ void node_txn_begin(struct node *node, struct node_task *task)
     txn->writer = task->op.writer;
     txn->nslock = task->op.lock;
     txn->is_delete = task->op.kv.txn.is_drop;
-    txn->is_optional = task->op.kv.txn.is_optional;
-    if (task->op.wait_ms) {
+    txn->holds_locks = task->op.kv.txn.holds_locks;
+    if (is_resumed) {
+        node_txn_enter(node, txn, PHASE_LOCK);
+    } else if (task->op.wait_ms) {
         txn_wait(node, txn);
-    } else if (node_txn_is_read_only(node, txn)) {
-        node_txn_start_read(node, txn);
+    } else if (!txn->holds_locks && node_txn_is_read_only(node, txn)) {
+        txn_start(node, txn, false); /* even reads carry a name */
+        node_txn_enter(node, txn, PHASE_READ);
     } else {
         node_txn_enqueue(node, txn);
         txn_start_ready(node);
     }
-}
-
-void node_txn_start(struct node *node, struct node_txn *txn)
-{
-    txn_start(node, txn, true);
-    txn_run(node, txn);
-}
-
-void node_txn_start_read(struct node *node, struct node_txn *txn)
-{
-    txn_start(node, txn, false); /* even reads carry a name */
-    node_txn_enter(node, txn, PHASE_READ);
 }
 
 void node_txn_enter(struct node *node, struct node_txn *txn, enum txn_phase phase)
@@ -159,12 +175,10 @@ static void txn_run(struct node *node, struct node_txn *txn)
             node_txn_send(node, txn, &txn->keys[txn->next++]);
     while (txn->in_flight == 0 && txn_next_phase(node, txn));
     txn->is_running = false;
-    if (txn->in_flight > 0 || txn->phase == PHASE_RERUN)
+    if (txn->in_flight > 0 || txn->phase == PHASE_HOLD)
         return;
     if (txn->phase != PHASE_QUEUED) {
         txn_finish_client(node, txn, txn->status, OUTCOME_NOT_STORED); /* if it still waits */
-        if (txn->purpose == FOR_SCRIPTS)
-            node_script_ended(node, txn);
         node_txn_dequeue(node, txn);
     }
     txn_start_ready(node);
@@ -204,9 +218,9 @@ static void txn_locked(struct node *node, struct node_txn *txn, struct txn_key *
     key->error[0] = status_from_wire(read_u8(in));
     key->sizes[1] = read_u32(in);
     key->sizes[0] = read_u32(in);
-    if (txn->purpose == FOR_SCRIPTS)
+    if (txn->holds_locks)
         blob_drop(&key->answer);
-    if (txn->purpose == FOR_SCRIPTS && !key->holds)
+    if (txn->holds_locks && !key->holds)
         key->answer = blob_keep(read_slice(in, reader_left(in)));
     if (key->holds || !node_txn_is_idempotency(&key->part))
         return;
@@ -245,7 +259,7 @@ static void txn_value_read(struct node_txn *txn, struct txn_key *key, struct rea
     key->observed = revision;
     key->absence = absence;
     txn->answers_size += 4 + reader_left(in);
-    if (txn->purpose == FOR_CLIENT && txn->answers_size >= ANSWERS_SIZE_MAX)
+    if (txn->answers_size >= ANSWERS_SIZE_MAX)
         txn->status = STATUS_TOO_LARGE;
     txn_keep_answer(key, in);
 }
@@ -296,8 +310,6 @@ static void txn_woken(struct node *node, struct node_txn *txn, const struct txn_
 
     if (!txn->client)
         return;
-    for (uint32_t i = 0; i < txn->count && node->state.txns->copies; i++)
-        node_copy_evict(node, txn->keys[i].part.ns, txn->keys[i].part.key);
     node_task_answer(txn->client, read_slice(in, reader_left(in)), txn->name.stamp);
     txn_finish_client(node, txn, STATUS_OK, OUTCOME_NONE);
     txn->in_flight++; /* a response that arrives at once must not free the transaction */
@@ -337,9 +349,6 @@ void node_txn_responded(struct node *node, struct node_task *child,
         crdt_object_decode(outcome->object, &decoded) != STATUS_OK || decoded.value_count == 0) {
         if (txn->status == STATUS_OK)
             txn->status = outcome->status == STATUS_OK ? STATUS_CORRUPT : outcome->status;
-        if (txn->is_optional && txn->phase == PHASE_LOCK && outcome->status == STATUS_CONFLICT &&
-            outcome->outcome == OUTCOME_NOT_STORED)
-            key->is_requested = false; /* declined; an unlock might rewrite a large value */
         key->is_applied = false;
         txn->is_unknown |= txn->phase == PHASE_COMMIT && outcome->outcome != OUTCOME_NOT_STORED;
         txn_run(node, txn);
@@ -362,7 +371,7 @@ void node_txn_responded(struct node *node, struct node_task *child,
     if (txn->is_delete && txn->client)
         node_txn_renew(node, txn->client);
     if (txn->phase == PHASE_APPLY) {
-        key->observed = outcome->revision;
+        key->observed = response == TXN_APPLIED ? outcome->revision : 0;
         txn->has_progress = true;
     }
     txn_run(node, txn);
@@ -380,9 +389,8 @@ static void txn_count_votes(struct node_txn *txn)
         txn->is_then &= txn->keys[i].holds;
     for (uint32_t i = 0; i < txn->count && txn->status == STATUS_OK; i++) {
         size += 4 + txn->keys[i].sizes[txn->is_then];
-        txn->status = txn->purpose == FOR_CLIENT && size >= ANSWERS_SIZE_MAX
-                          ? STATUS_TOO_LARGE
-                          : txn->keys[i].error[txn->is_then];
+        txn->status =
+            size >= ANSWERS_SIZE_MAX ? STATUS_TOO_LARGE : txn->keys[i].error[txn->is_then];
     }
 }
 
@@ -395,13 +403,6 @@ static void txn_locks_done(struct node *node, struct node_txn *txn)
     if (txn->status == STATUS_OK && !is_committed && txn->nslock &&
         !node_nslock_is_held(node, txn->nslock))
         txn->status = STATUS_UNREACHABLE;
-    /* Its client gets the result after the unlocks, so that its own writes do not wait for them. */
-    if (txn->is_optional &&
-        (txn->status == STATUS_CONFLICT || (txn->status == STATUS_OK && txn->has_conflict))) {
-        txn->status = STATUS_CONFLICT;
-        txn_enter(txn, PHASE_UNLOCK);
-        return;
-    }
     if (txn->status == STATUS_OK && txn->has_conflict && !is_committed) {
         txn->has_conflict = false;
         node_txn_note_contention(node, txn);
@@ -411,8 +412,10 @@ static void txn_locks_done(struct node *node, struct node_txn *txn)
     }
     if (txn->status == STATUS_OK && !is_committed)
         txn_count_votes(txn);
-    if (txn->purpose == FOR_SCRIPTS && txn->status == STATUS_OK && !txn->is_then) {
-        node_script_rerun(node, txn);
+    if (txn->holds_locks && txn->status == STATUS_OK && !txn->is_then) {
+        txn_enter(txn, PHASE_HOLD);
+        node_task_answer(txn->client, slice_of("", 1), txn->name.stamp);
+        txn_finish_client(node, txn, STATUS_OK, OUTCOME_NONE);
         return;
     }
     txn_enter(txn, txn->status != STATUS_OK || is_committed ? PHASE_UNLOCK
@@ -429,23 +432,11 @@ static void txn_locks_done(struct node *node, struct node_txn *txn)
 }
 
 /* A read takes no locks: if two passes agree, all keys had these values at the moment between them.
- * A script's first pass is its working copies, unless it read an absent key. Returns false if the
- * transaction has finished. */
+ * Returns false if the transaction has finished. */
 static bool txn_reads_done(struct node *node, struct node_txn *txn)
 {
-    bool is_unproven = txn->is_unproven;
-
+    txn->has_changed |= txn->is_unproven;
     txn->is_unproven = false;
-    if (txn->purpose == FOR_VALIDATION && txn->status == STATUS_OK && is_unproven &&
-        !txn->has_changed && txn->passes++ == 0) {
-        txn_enter(txn, PHASE_READ);
-        return true;
-    }
-    txn->has_changed |= is_unproven;
-    if (txn->purpose != FOR_CLIENT) {
-        node_script_read_done(node, txn);
-        return false;
-    }
     if (txn->status != STATUS_OK) {
         txn_finish_client(node, txn, txn->status, OUTCOME_NOT_STORED);
         return false;
@@ -471,27 +462,18 @@ static bool txn_reads_done(struct node *node, struct node_txn *txn)
     return true;
 }
 
-/* Returns whether a client still waits for the transaction. */
-static bool txn_is_wanted(const struct node_txn *txn)
-{
-    list_each (struct txn_script, script, &txn->scripts, in_list)
-        if (script->task)
-            return true;
-    return txn->client != NULL;
-}
-
 /* A pass over the keys has ended. If no client waits, the keys that have failed are tried again for
  * as long as some respond, because the next recovery would start with the first key again. Returns
  * false if the transaction has finished. */
 static bool txn_applied(struct node *node, struct node_txn *txn)
 {
-    if (txn->status != STATUS_OK && txn->has_progress && !txn->is_delete && !txn_is_wanted(txn)) {
+    if (txn->status != STATUS_OK && txn->has_progress && !txn->is_delete && !txn->client) {
         txn->status = STATUS_OK;
         txn->has_progress = false;
         txn_enter(txn, PHASE_APPLY);
         return true;
     }
-    metric_add(&node->metrics, METRIC_TXNS, txn->client || txn->purpose == FOR_SCRIPTS);
+    metric_add(&node->metrics, METRIC_TXNS, txn->client != NULL);
     if (txn->status == STATUS_OK && !txn->is_delete)
         node_txn_delete_record(node, txn);
     if (txn->status != STATUS_OK && txn->is_delete)
@@ -528,7 +510,7 @@ static bool txn_next_phase(struct node *node, struct node_txn *txn)
     case PHASE_APPLY:
         return txn_applied(node, txn);
     case PHASE_UNLOCK:
-        if (!txn_is_wanted(txn) || txn->status != STATUS_OK)
+        if (!txn->client || txn->status != STATUS_OK)
             return false;
         txn_start(node, txn, true);
         return true;
@@ -536,7 +518,7 @@ static bool txn_next_phase(struct node *node, struct node_txn *txn)
         txn_enter(txn, PHASE_UNLOCK);
         return txn->status == STATUS_OK;
     case PHASE_QUEUED:
-    case PHASE_RERUN:
+    case PHASE_HOLD:
     case PHASE_WAIT:
         return false;
     }
@@ -558,7 +540,8 @@ static void txn_finish_client(struct node *node, struct node_txn *txn, enum stat
                               enum outcome unless_ok)
 {
     struct node_task *client = txn->client;
-    struct node_outcome outcome = {.status = status};
+    struct node_outcome outcome = {.status = status,
+                                   .held = txn->phase == PHASE_HOLD ? txn->number : 0};
 
     if (!client)
         return;
@@ -574,13 +557,12 @@ static void txn_finish_client(struct node *node, struct node_txn *txn, enum stat
 void node_txn_expired(struct node *node, struct node_task *task)
 {
     struct node_txn *txn = node_txn_find(node, task->txn);
-    bool is_undecided;
+    bool is_undecided = txn->phase <= PHASE_BACK_OFF || txn->phase == PHASE_UNLOCK;
 
-    if (node->state.txns->copies && node_script_expired(node, task))
-        return;
-    is_undecided = txn->phase <= PHASE_BACK_OFF || txn->phase == PHASE_UNLOCK;
     if (node_txn_extend(node, task, txn->phase == PHASE_COMMIT || txn->phase == PHASE_APPLY))
         return;
+    if (txn->holds_locks && txn->phase == PHASE_APPLY && txn_set_reply(node, txn))
+        txn_finish_client(node, txn, STATUS_OK, OUTCOME_NONE);
     if (is_undecided)
         txn->status = STATUS_DEADLINE; /* it unlocks its keys when they have responded */
     txn_finish_client(node, txn, STATUS_DEADLINE,
@@ -593,8 +575,6 @@ void node_txn_expired(struct node *node, struct node_task *task)
 
 static void node_txns_close(struct node *node)
 {
-    if (node_working_copies(node))
-        node_working_copies_close(node);
     for (uint32_t i = 0; node->state.txns && i < TXNS_MAX; i++)
         if (node->state.txns->all[i])
             node_txn_free(node, node->state.txns->all[i]);

@@ -35,7 +35,7 @@ bool node_txn_send_direct(struct node *node, struct node_task *task, struct node
     struct node_task *child;
 
     if (task->coord.is_decided || task->op.wait_ms || task->op.lock || task->op.kv.txn.is_drop ||
-        !node_space_is_together(node, op.ns))
+        task->op.kv.txn.holds_locks || !node_space_is_together(node, op.ns))
         return false;
     for (uint32_t i = 0; i < txn->count; i++)
         if (txn->keys[i].part.type != UPDATE_EDIT || !slice_equal(txn->keys[i].part.ns, op.ns))

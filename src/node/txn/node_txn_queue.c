@@ -20,14 +20,6 @@ static struct node_txn *queue_user(const struct node *node, uint64_t hash)
     return user->hash == hash ? node_txn_find(node, user->txn) : NULL;
 }
 
-bool node_txn_would_queue(const struct node *node, const struct node_txn *txn)
-{
-    for (uint32_t i = 0; i < txn->count; i++)
-        if (queue_user(node, queue_hash(&txn->keys[i].part)))
-            return true;
-    return false;
-}
-
 /* Puts `txn` behind the running transaction that uses the key with this hash. False: none does. */
 static bool queue_join(struct node *node, struct node_txn *txn, uint64_t hash)
 {

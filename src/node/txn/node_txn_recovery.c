@@ -241,6 +241,6 @@ void node_txn_record_deleted(struct node *node, struct slice key)
         !txn_name_equals(&txn_stuck_slot(node, &name)->name, &name))
         return;
     txn = txn_recovery(node, &name, NULL);
-    for (uint32_t i = 0; txn && !txn->client && txn->purpose == FOR_CLIENT && i < txn->count; i++)
+    for (uint32_t i = 0; txn && !txn->client && i < txn->count; i++)
         txn->keys[i].is_applied = true;
 }

@@ -33,7 +33,7 @@ bool node_txn_can_send(const struct node *node, const struct node_txn *txn)
     /* A transaction that finds no free task after its commit cannot report its outcome. */
     if (txn->phase != PHASE_WAIT && pool_used(&node->tasks) >= node->tasks.capacity / 4 * 3)
         most = 1;
-    if (txn->phase == PHASE_RERUN || txn->phase == PHASE_QUEUED ||
+    if (txn->phase == PHASE_HOLD || txn->phase == PHASE_QUEUED ||
         (txn->phase == PHASE_READ && txn->status != STATUS_OK) ||
         (txn->phase == PHASE_WAIT && !txn->client))
         return false;
@@ -51,8 +51,8 @@ static bool txn_skips(const struct node_txn *txn, const struct txn_key *key)
            (txn->phase == PHASE_APPLY && key->is_applied);
 }
 
-/* Marks a request for a lock: TXN_LOCK as part of a large deletion, TXN_TRY_LOCK as optional. The
- * mark is an `other` branch that no client can send and that changes nothing. */
+/* Marks a message as part of a large deletion. The mark is an `other` branch that no client can
+ * send and that changes nothing. */
 static void txn_mark(struct node *node, struct txn_message *message, enum txn_step step)
 {
     struct writer out = effects_writer(node->fx, EDIT_STEP_SIZE);
@@ -69,15 +69,10 @@ static void txn_put_branches(struct node *node, struct node_txn *txn, struct txn
     message->then = key->part.then;
     message->other = key->part.other;
     key->is_requested = true;
-    if ((txn->is_delete || txn->is_optional) && txn->phase != PHASE_APPLY)
-        txn_mark(node, message, txn->is_delete ? TXN_LOCK : TXN_TRY_LOCK);
+    if (txn->is_delete && txn->phase != PHASE_APPLY)
+        txn_mark(node, message, TXN_LOCK);
     else if (txn->is_delete && txn->time != 0 && key->answer)
         txn_mark(node, message, TXN_APPLY); /* its lock deleted it, just before a history began */
-    if (txn->purpose != FOR_SCRIPTS || txn->phase == PHASE_APPLY)
-        return;
-    message->then = node_copy_lock_steps(node, txn, (uint32_t)(key - txn->keys));
-    if (message->then.size == 0)
-        txn->status = STATUS_OVERLOAD; /* no memory for the steps */
 }
 
 /* Returns the deadline of a message of `size` bytes. The response to an abort may be a record of

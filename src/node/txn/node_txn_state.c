@@ -78,7 +78,6 @@ struct node_txn *node_txn_new(struct node *node, struct slice request, enum stat
     while (txns->all[txn->number % TXNS_MAX]);
     txns->all[txn->number % TXNS_MAX] = txn;
     txns->count++;
-    list_init(&txn->scripts);
     list_init(&txn->queue);
     list_init(&txn->in_queue);
     txn->request = blob_copy(request);
@@ -90,16 +89,27 @@ struct node_txn *node_txn_new(struct node *node, struct slice request, enum stat
     return NULL;
 }
 
-bool node_txn_refill(const struct node *node, struct node_txn *txn, struct slice request)
+bool node_txn_inherit(struct node *node, struct node_txn *txn, struct node_txn *held)
 {
-    struct blob *next = request.size > 0 ? blob_copy(request) : NULL;
+    uint64_t number = txn->number;
 
-    if (!next)
+    for (uint32_t i = 0; i < held->count; i++)
+        if (!node_txn_key(txn, &held->keys[i].part))
+            return false;
+    if (node_txn_is_large(&held->name) != (txn->count > TXN_PARTS_MAX))
         return false;
-    ensure(txn_count(request) == txn->count);
-    blob_drop(&txn->request);
-    txn->request = next;
-    return txn_parse(node, txn); /* the keys keep their indexes */
+    for (uint32_t i = 0; i < held->count; i++)
+        node_txn_key(txn, &held->keys[i].part)->is_requested = true;
+    txn->name = held->name;
+    txn->wall_ms = held->wall_ms;
+    txn->time = held->time;
+    txn->admitted = held->admitted;
+    list_move_all(&txn->queue, &held->queue);
+    txn->number = held->number;
+    held->number = number;
+    node->state.txns->all[txn->number % TXNS_MAX] = txn;
+    node_txn_free(node, held);
+    return true;
 }
 
 struct txn_key *node_txn_key(struct node_txn *txn, const struct txn_part *part)
@@ -206,6 +216,21 @@ struct slice node_txn_record_value(struct node *node, const struct node_txn *txn
     return writer_done(&out);
 }
 
+/* A program knows the answers of its steps, so it succeeds once it is committed, even if some keys
+ * have not responded. It gets the new revisions instead. */
+static struct slice txn_reply_revisions(struct node *node, const struct node_txn *txn)
+{
+    uint8_t(*revisions)[8] = effects_alloc(node->fx, txn->count * sizeof *revisions);
+    struct writer out = effects_writer(node->fx, 1 + txn->count * (4 + sizeof *revisions));
+
+    for (uint32_t i = 0; i < txn->count; i++)
+        bytes_store_u64(revisions[txn->keys[i].position], txn->keys[i].observed);
+    write_u8(&out, txn->is_then);
+    for (uint32_t i = 0; i < txn->count; i++)
+        txn_answer_put(&out, slice_of(revisions[i], sizeof *revisions));
+    return writer_done(&out);
+}
+
 struct slice node_txn_reply(struct node *node, const struct node_txn *txn)
 {
     struct blob **answers = effects_alloc(node->fx, txn->count * sizeof(struct blob *));
@@ -213,6 +238,8 @@ struct slice node_txn_reply(struct node *node, const struct node_txn *txn)
     size_t size = 1;
     struct writer out;
 
+    if (txn->holds_locks && txn->phase == PHASE_APPLY)
+        return txn_reply_revisions(node, txn);
     for (uint32_t i = 0; i < txn->count; i++) {
         count -= node_txn_is_idempotency(&txn->keys[i].part); /* these parts come last */
         if (node_txn_is_idempotency(&txn->keys[i].part))
@@ -281,11 +308,6 @@ uint32_t node_txn_hot(struct node *node, const struct node_txn *txn)
     while (position < txn->count && txn_hash(&txn->keys[position]) != node->state.txns->hot)
         position++;
     return position;
-}
-
-bool node_txn_is_worthwhile(const struct node *node, const struct node_txn *txn)
-{
-    return pool_used(&node->tasks) < node->tasks.capacity / 2 && !node_txn_would_queue(node, txn);
 }
 
 bool node_txn_is_read_only(const struct node *node, const struct node_txn *txn)

@@ -1,33 +1,17 @@
--- Commands about several keys, made of those about one (redis_cache.c). KEYS[1] is the command's
--- name in lower case, KEYS[2] the version of the protocol, ARGV its arguments. All of it happens at
--- one moment; after an error nothing of it does. redis.tell is redis.call, and then the end: the
--- client gets the reply as it is; redis.list(n) wants n of them. nil is "no list", false "no
--- string".
+-- The commands with CMD_BUILTIN, composed of commands with one key. KEYS[1] is the command's name in
+-- lower case, KEYS[2] the protocol version, and ARGV its arguments. After an error, the interpreter
+-- undoes the changes. redis.tell is like redis.call, but ends the script with that reply. A result
+-- of nil is a null array, and false a null string.
 
---- del unlink exists touch
-local count = 0
-for _, key in ipairs(ARGV) do count = count + redis.call(KEYS[1], key) end
-return count
-
---- mget
-local values = {}
-for i, key in ipairs(ARGV) do
-  local value = redis.pcall('GET', key)
-  values[i] = type(value) == 'string' and value
-end
-return values
-
---- mset msetnx
+--- msetnx
 if #ARGV % 2 == 1 then
-  return redis.error_reply("ERR wrong number of arguments for '" .. KEYS[1] .. "' command")
+  return redis.error_reply("ERR wrong number of arguments for 'msetnx' command")
 end
-if KEYS[1] == 'msetnx' then
-  for i = 1, #ARGV, 2 do
-    if redis.call('EXISTS', ARGV[i]) == 1 then return 0 end
-  end
+for i = 1, #ARGV, 2 do
+  if redis.call('EXISTS', ARGV[i]) == 1 then return 0 end
 end
 for i = 1, #ARGV, 2 do redis.call('SET', ARGV[i], ARGV[i + 1]) end
-return KEYS[1] == 'msetnx' and 1 or redis.status_reply('OK')
+return 1
 
 --- msetex
 local keys, condition, expiry = tonumber(ARGV[1]:match('^[1-9]%d*$')), nil, {}
@@ -102,7 +86,7 @@ return nil
 if KEYS[2] == '3' then redis.setresp(3) end
 for i = 1, #ARGV - 1 do
   local found = redis.call(KEYS[1]:sub(2), ARGV[i])
-  if found[1] then return {ARGV[i], found[1], found[2]} end
+  if found and found[1] then return {ARGV[i], found[1], found[2]} end
 end
 return nil
 
@@ -305,7 +289,7 @@ end
 return #values
 
 --- xread xreadgroup
--- Of one stream resp_stream.c asks by itself; BLOCK is its matter, too.
+-- The front end implements BLOCK (resp_wait.c).
 local in_group, at = KEYS[1] == 'xreadgroup', 1
 local group, consumer, options, waits = nil, nil, {}, nil
 while true do
@@ -357,27 +341,6 @@ if KEYS[2] ~= '3' then return found end
 local map = {}
 for _, one in ipairs(found) do map[one[1]] = one[2] end
 return {map = map}
-
---- keys scan
-local cursor, keys, uncertain, wanted = unpack(redis.call('LISTED', KEYS[1], unpack(ARGV)))
-for _, key in ipairs(uncertain) do
-  local found = redis.call('TYPE', key).ok
-  if found ~= 'none' and (wanted == '' or found == wanted:lower()) then keys[#keys + 1] = key end
-end
-return KEYS[1] == 'keys' and keys or {cursor, keys}
-
---- exec
-local commands, at = {}, 1
-while at <= #ARGV do
-  local _, _, high, low = ARGV[at]:byte(1, 4)
-  commands[#commands + 1] = {at + 1, at + high * 256 + low}
-  at = at + high * 256 + low + 1
-end
-if not commands[1] then return {} end
--- The only key that is watched: nothing else may ask whether it has changed.
-if KEYS[3] then redis.call('EXISTS', KEYS[3]) end
-redis.list(#commands)
-for _, words in ipairs(commands) do redis.tell(unpack(ARGV, words[1], words[2])) end
 
 --- pfcount pfmerge
 local texts = {}

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "blob.h"
-#include "redis_run.h"
+#include "program/redis_run.h"
 #include "text.h"
 
 struct redis_cache *redis_cache_of(const struct value_call *call)

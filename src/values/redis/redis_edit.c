@@ -23,7 +23,7 @@ bool redis_steps_are_valid(struct slice steps)
     while (reader_left(&in) > 0) {
         struct edit_step step = edit_take(&in);
 
-        if ((step.kind == EDIT_CALL || step.kind == EDIT_SCRIPT) && !redis_call_is_sound(step.text))
+        if (step.kind == EDIT_CALL && !redis_call_is_sound(step.text))
             return false;
         if (step.kind == EDIT_META && step.text.size > META_SIZE_MAX)
             return false;
@@ -39,7 +39,8 @@ bool redis_steps_only_read(struct slice steps)
     while (is_reading && reader_left(&in) > 0) {
         struct edit_step step = edit_take(&in);
 
-        is_reading = step.kind == EDIT_GET || step.kind == EDIT_ROLLBACK ||
+        is_reading = step.kind == EDIT_GET || step.kind == EDIT_EXPORT ||
+                     step.kind == EDIT_ROLLBACK ||
                      (step.kind >= EDIT_IF_TEXT && step.kind <= EDIT_IF_REVISION) ||
                      step.kind == EDIT_CLOCK || step.kind == EDIT_IF_REPLY ||
                      (step.kind == EDIT_CALL && !redis_call_writes(step.text));
@@ -120,39 +121,76 @@ static void edit_if_revision(struct edit_work *work, const struct edit_step *ste
         work->answer.kind = ANSWER_STOP;
 }
 
+#define HLL_WORK 3000u /* of reading all registers of a HyperLogLog */
+
+/* Runs a command, and returns its work (script.h). */
+static uint64_t edit_measure(struct redis_call *call)
+{
+    struct slice name = call->args[0];
+
+    call->value->visits = 0;
+    redis_call_make(call);
+    if (redis_word(name, "bitcount") || redis_word(name, "bitpos"))
+        return call->value->body.size / 16;
+    return redis_word(name, "pfcount") ? HLL_WORK : 30 + call->value->visits;
+}
+
 static void edit_call(struct edit_work *work, const struct edit_step *step)
 {
     enum key_event event =
         (uint64_t)step->number < KEY_EVENT_COUNT ? (enum key_event)step->number : KEY_EVENT_LOST;
     uint64_t spent;
 
-    if (step->flags & EDIT_EVENT)
+    if (step->flags & EDIT_EVENT) {
         work->call.reported = &event;
-    else if (step->number != 0)
+    } else if (step->number != 0) { /* it draws the same numbers alone and among other steps */
         work->edit.seed = (uint64_t)step->number;
+        work->call.changes = work->call.samples = 0;
+    }
     work->call.is_resp3 = (step->flags & EDIT_RESP3) != 0;
     redis_call_read(&work->call, step->text);
-    spent = redis_call_measure(&work->call);
+    spent = edit_measure(&work->call);
     if (work->edit.work)
         *work->edit.work += spent;
     work->call.reported = NULL;
     work->answer = (struct edit_answer){.kind = ANSWER_TEXT, .text = buffer_slice(&work->reply)};
 }
 
-static void edit_script(struct edit_work *work, const struct edit_step *step)
+static void edit_export(struct edit_work *work, const struct edit_step *step)
 {
-    struct redis_value before;
+    const struct redis_value *now = &work->value;
+    struct edit_value value = {.revision = now->revision};
+    struct writer out;
 
-    redis_shut(&work->call);
-    before = work->value;
-    work->call.is_resp3 = (step->flags & EDIT_RESP3) != 0;
-    redis_call_read(&work->call, step->text);
-    work->answer = (struct edit_answer){.kind = ANSWER_NOT_LOCAL};
-    if (redis_script(&work->call))
-        work->answer =
-            (struct edit_answer){.kind = ANSWER_TEXT, .text = buffer_slice(&work->reply)};
-    else
-        work->value = before;
+    if (now->type != REDIS_NONE)
+        value.kind = now->type == REDIS_STRING ? CRDT_VALUE : CRDT_REDIS;
+    if (value.kind && !(step->flags & EDIT_NX) && now->revision != (uint64_t)step->number) {
+        redis_shut(&work->call);
+        value = (struct edit_value){now->revision, value.kind, true,
+                                    now->expires,  now->meta,  now->body};
+    }
+    out = buffer_writer(&work->reply, EDIT_VALUE_SIZE + value.meta.size + value.body.size);
+    edit_put_value(&out, &value);
+    work->call.is_too_long |= out.is_full;
+    work->answer = (struct edit_answer){.kind = ANSWER_TEXT, .text = slice_of(out.data, out.size)};
+}
+
+static void edit_import(struct edit_work *work, const struct edit_step *step)
+{
+    struct edit_value value;
+
+    if (!edit_take_value(step->text, &value) || !value.has_body ||
+        (value.kind != CRDT_VALUE && redis_type_of(value.body) == REDIS_NONE)) {
+        work->status = STATUS_BAD;
+        return;
+    }
+    work->value.was_absent |= work->value.type == REDIS_NONE;
+    redis_drop(&work->call);
+    redis_put(&work->call, value.kind == CRDT_VALUE ? REDIS_STRING : redis_type_of(value.body),
+              value.body);
+    work->value.meta = value.meta;
+    work->value.expires = value.expires;
+    redis_event_add(&work->call, KEY_EVENT_RESTORE);
 }
 
 static void edit_clock(struct edit_work *work, const struct edit_step *step)
@@ -212,10 +250,10 @@ static const struct {
     [EDIT_GET] = {edit_get, false},           [EDIT_SET] = {edit_set, false},
     [EDIT_DELETE] = {edit_delete, false},     [EDIT_IF_TEXT] = {edit_if_text, true},
     [EDIT_IF_EXISTS] = {edit_if_there, true}, [EDIT_IF_REVISION] = {edit_if_revision, true},
-    [EDIT_CALL] = {edit_call, false},         [EDIT_SCRIPT] = {edit_script, false},
+    [EDIT_CALL] = {edit_call, false},         [EDIT_EXPORT] = {edit_export, false},
     [EDIT_ROLLBACK] = {edit_forget, true},    [EDIT_CLOCK] = {edit_clock, true},
     [EDIT_IF_REPLY] = {edit_if_said, true},   [EDIT_META] = {edit_meta, true},
-    [EDIT_EXPIRE] = {edit_expire, false},
+    [EDIT_EXPIRE] = {edit_expire, false},     [EDIT_IMPORT] = {edit_import, true},
 };
 
 /* --- the value */

@@ -179,19 +179,6 @@ void redis_cmd_dump(struct redis_call *call)
     redis_tell_dump(call, call->value);
 }
 
-/* The same for peers that run scripts on copies: no page is read for that. */
-void redis_cmd_drafted(struct redis_call *call)
-{
-    const struct redis_value *value = call->value;
-
-    redis_shut(call);
-    if (value->body.size > VALUE_COPY_MAX ||
-        (value->type != REDIS_STRING && redis_has_chunks(value->body)))
-        reply_error(call, "ERR the value is too large to be used in a script");
-    else
-        redis_tell_dump(call, value);
-}
-
 /* REPLACE, ABSTTL, IDLETIME n, FREQ n. False: an error is replied. */
 static bool key_restore_options(struct redis_call *call, bool *replaces, bool *is_time)
 {

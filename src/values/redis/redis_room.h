@@ -33,7 +33,6 @@ struct redis_call {
     const enum key_event *reported; /* in place of the command's own event; NULL: none */
     enum key_event side_event;      /* that the command has caused beside its own */
     uint64_t samples;               /* SRANDMEMBER and the like so far: each draws other numbers */
-    bool keeps_expired;             /* the steps export the value as it is stored */
 };
 
 /* --- redis_table.c: a command packed as n x (size u32 | argument) */
@@ -43,19 +42,7 @@ bool redis_call_writes(struct slice text);
  * what was wrong with them. */
 void redis_call_read(struct redis_call *call, struct slice text);
 void redis_call_make(struct redis_call *call);
-/* Counts a command by its number (redis_command_name). This module must implement it. */
-void redis_command_count(struct slice name, uint32_t counts[RESP_COMMANDS_MAX]);
-/* redis_call_measure is redis_call_make for scripts: it returns the work (script.h). */
-uint64_t redis_call_measure(struct redis_call *call);
 #define ARITY_ERROR "-ERR wrong number of arguments\r\n" /* of redis_call_make */
-/* The limits of a script that runs at an owner, where it cannot pause. */
-#define OWNER_SCRIPT_STEPS 1000000u /* instructions, and units of work: 10 ms */
-#define OWNER_SCRIPT_MEMORY (32u << 20)
-/* Writes the reply of TIME. */
-void redis_reply_time(struct redis_call *call);
-/* redis_script runs a script about this key: args are its text, the key, and its arguments. False:
- * it asks for something else, and has changed nothing. */
-bool redis_script(struct redis_call *call);
 
 /* --- redis_event.c */
 /* redis_event_add records a keyspace event of the value, if the caller of the edit wants them. */

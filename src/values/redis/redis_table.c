@@ -37,18 +37,6 @@ static const struct redis_command *table_command(struct slice name)
                    table_compare);
 }
 
-_Static_assert(sizeof COMMANDS / sizeof *COMMANDS <= RESP_COMMANDS_MAX, "each has a counter");
-
-const char *redis_command_name(unsigned number)
-{
-    return number < sizeof COMMANDS / sizeof *COMMANDS ? COMMANDS[number].name : NULL;
-}
-
-void redis_command_count(struct slice name, uint32_t counts[RESP_COMMANDS_MAX])
-{
-    counts[table_command(name) - COMMANDS]++;
-}
-
 unsigned redis_key_at(struct slice name)
 {
     const struct redis_command *command = table_command(name);
@@ -133,11 +121,7 @@ void redis_call_make(struct redis_call *call)
     const struct redis_command *command = table_command(call->args[0]);
 
     call->changes += command && command->writes;
-    /* A working copy must equal the stored value, because its script has a clock of its own. */
-    call->keeps_expired = (command && command->run == redis_cmd_drafted) ||
-                          (call->keeps_expired && command && command->run == redis_cmd_pexpiretime);
-    if (!call->keeps_expired)
-        hash_expire(call, command && command->writes);
+    hash_expire(call, command && command->writes);
     call->value->was_absent |= call->value->type == REDIS_NONE;
     if (!command)
         reply_error(call, "ERR unknown command");

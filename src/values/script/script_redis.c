@@ -155,7 +155,7 @@ static int redis_call(lua_State *lua)
 }
 
 /* What only scripts of ours have: redis.tell(command, ...) ends the script with the reply, byte for
- * byte; redis.list(count) has it end with a list of so many of them. */
+ * byte. */
 static int redis_tell(lua_State *lua)
 {
     struct script *script = script_of(lua);
@@ -165,22 +165,9 @@ static int redis_tell(lua_State *lua)
         return lua_error(lua);
     script_put(script, &script->said, script->heard);
     script->is_borrowing = false;
-    if (script->left > 1) {
-        script->left--;
-        return 0;
-    }
     script->reply = slice_of(script->said.data, script->said.size);
     for (;;)
         script_wait(script, SCRIPT_DONE);
-}
-
-static int redis_list(lua_State *lua)
-{
-    struct script *script = script_of(lua);
-
-    script->left = (uint32_t)lua_tointeger(lua, 1);
-    script_put_format(script, &script->said, "*%u\r\n", script->left);
-    return 0;
 }
 
 /* --- the rest */
@@ -294,8 +281,6 @@ void script_open_ours(lua_State *lua)
     lua_getglobal(lua, "redis");
     lua_pushcfunction(lua, redis_tell);
     lua_setfield(lua, -2, "tell");
-    lua_pushcfunction(lua, redis_list);
-    lua_setfield(lua, -2, "list");
     lua_pop(lua, 1);
 }
 

@@ -66,7 +66,6 @@ struct script {
     bool is_loading;    /* the top level of that library is running */
     bool is_describing; /* and no function is called afterwards */
     bool is_call_resp3; /* the script's */
-    uint32_t left;      /* replies that redis.list still wants */
     struct script_stack stack;
     struct script_memory memory;
     struct script_ready *ready;

@@ -66,7 +66,6 @@ static bool is_listed(const char *list, const char *word)
 
 /* --- what ops do */
 
-/* The text of a script that is sent to an owner counts as a write. */
 static bool steps_write(struct slice steps)
 {
     struct reader in = reader_over(steps);
@@ -76,7 +75,7 @@ static bool steps_write(struct slice steps)
         struct reader call = reader_over(step.text);
         struct slice name = read_slice(&call, read_u32(&call));
 
-        if (step.kind == EDIT_SCRIPT || (step.kind == EDIT_CALL && redis_writes(name)))
+        if (step.kind == EDIT_CALL && redis_writes(name))
             return true;
     }
     return false;
@@ -136,6 +135,23 @@ static void check_op(const struct attempt *attempt, const struct op *op)
         EXPECT(attempt, op->kind == OP_PUBLISH || !op_writes(op));
 }
 
+/* Runs the program that is in flight, and checks what it has done to keys. */
+static bool check_program(const struct attempt *attempt)
+{
+    struct owner *owner = attempt->owner;
+    bool is_open;
+
+    owner->key_uses = owner->key_writes = 0;
+    is_open = owner_answer(owner);
+    EXPECT(attempt, owner->key_uses == 0 || has_scope(attempt->caller, SCOPE_READ) ||
+                        has_scope(attempt->caller, SCOPE_WRITE));
+    EXPECT(attempt, !attempt->caller->prefix[0] || owner->key_uses == 0);
+    EXPECT(attempt, owner->key_writes == 0 ||
+                        (has_scope(attempt->caller, SCOPE_WRITE) && attempt->way != WAY_EVAL_RO &&
+                         attempt->way != WAY_MULTI_EVAL_RO));
+    return is_open;
+}
+
 /* Sends a command and answers its ops. Returns the reply. */
 static const char *attempt_send(struct attempt *attempt, const char *words)
 {
@@ -143,8 +159,11 @@ static const char *attempt_send(struct attempt *attempt, const char *words)
     bool is_open = redis_ask(client, words);
 
     for (int i = 0; is_open && i < OPS_MAX; i++) {
-        check_op(attempt, &client->op);
-        if (client->op.kind == OP_UPDATE || client->op.kind == OP_GET)
+        if (client->op.kind != OP_PROGRAM)
+            check_op(attempt, &client->op);
+        if (client->op.kind == OP_PROGRAM)
+            is_open = check_program(attempt);
+        else if (client->op.kind == OP_UPDATE || client->op.kind == OP_GET)
             is_open = owner_answer(attempt->owner);
         else
             is_open = redis_reply(
@@ -183,8 +202,11 @@ static bool attempt_run(struct attempt *attempt)
     reply = attempt_send(attempt, line);
     is_refused = strstr(reply, attempt->caller->scopes ? "-NOPERM " : "-NOAUTH ");
     if (in_multi && !edge_conn_wants_close(client->conn))
-        is_refused |= strstr(attempt_send(attempt, "EXEC"), "-NOPERM ") != NULL;
-    return is_refused;
+        is_refused |= strstr(reply = attempt_send(attempt, "EXEC"), "-NOPERM ") != NULL;
+    /* Scripts refuse some commands to everyone. */
+    return is_refused || (attempt->way >= WAY_EVAL && attempt->caller->scopes &&
+                          !has_scope(attempt->caller, attempt->command->scope) &&
+                          strstr(reply, " not allowed from "));
 }
 
 static bool is_public(const struct attempt *attempt)
@@ -302,7 +324,7 @@ TEST(test_H5_a_token_that_ends_inside_MULTI_commits_nothing)
     tokens_delete(tokens);
 }
 
-TEST(test_H5_a_script_stops_when_its_token_ends)
+TEST(test_H5_a_declined_script_does_not_run_after_its_token_ends)
 {
     struct tokens *tokens = tokens_of_callers();
     struct owner *owner = owner_with(tokens);
@@ -310,7 +332,8 @@ TEST(test_H5_a_script_stops_when_its_token_ends)
 
     reconnect(&owner->client, &CALLERS[5]);
     owner_says(owner, "EVAL return~redis.call('INCR','mine') 0", ":1\r\n");
-    assert_true(redis_ask(&owner->client, "EVAL return~redis.call('INCR','mine') 0"));
+    owner->client.edge->config.together = client_is_ordered; /* whose sequencer declines it */
+    assert_true(redis_ask(&owner->client, "EVAL for~i=1,1e7~do~end~redis.call('INCR','mine') 0"));
     token.is_revoked = true;
     assert_int_equal(tokens_merge(tokens, &token), STATUS_OK);
     assert_false(owner_answer(owner));

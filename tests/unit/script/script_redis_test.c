@@ -29,7 +29,4 @@ static void assert_tells(const char *text, const char *reply)
 TEST(test_replies_that_are_handed_on)
 {
     assert_tells("redis.tell('GET', 'a') return 7", ",1.50\r\n");
-    assert_tells("redis.list(2) redis.tell('a') redis.tell('b') return 7",
-                 "*2\r\n,1.50\r\n,1.50\r\n");
-    assert_tells("redis.list(2) redis.tell('a') error({err = 'ERR mine'})", "-ERR mine\r\n");
 }

@@ -113,8 +113,6 @@ void edge_budget_reply(struct edge_conn *conn, uint32_t slot, const struct resul
         size += result->list.items[i].key.size + result->list.items[i].value.body.size;
     if (size <= BUDGET_SMALL || result->is_more || !budget_only_read(conn, slot, result)) {
         conn->protocol->reply(conn, slot, result);
-        if (result->kind == OP_PAUSE && conn->held > 0)
-            edge_budget_update(conn); /* a paused script that was refused leaves space for others */
         return;
     }
     if (conn->edge->held + size <= EDGE_BUDGET ||

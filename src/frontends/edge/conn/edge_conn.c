@@ -376,11 +376,6 @@ void edge_conn_expire(struct edge_conn *conn, instant now)
 
 /* --- queries of the driver */
 
-bool edge_conn_may_pause(const struct edge_conn *conn)
-{
-    return !conn->is_urgent;
-}
-
 bool edge_conn_is_finished(const struct edge_conn *conn)
 {
     return conn->phase == PHASE_CLOSED && edge_ring_count(&conn->ring) == 0;

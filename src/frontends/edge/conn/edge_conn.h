@@ -87,7 +87,7 @@ struct edge_conn {
     bool is_stream;     /* the newest reply is a stream, so no request can follow */
     bool is_broken;     /* replies no longer reach the client */
     bool is_subscriber; /* counted in edge->subscribers */
-    bool is_urgent;     /* the driver must not pause the present request */
+
     struct buffer input, output;
     size_t start; /* bytes of `input` that are consumed */
     size_t sent;  /* bytes of `output` that are sent */
@@ -171,7 +171,6 @@ struct edge {
     uint64_t uptime_ms;        /* how far it has advanced since; setting it back has no effect */
     enum status wall_status;   /* edge_set_wall_status */
     uint64_t unconfirmed_ms;   /* the machine's own time, while that may be the right one; else 0 */
-    uint64_t work;             /* units of computation that requests did in this loop iteration */
     struct edge_fault fault;   /* scratch: why the present request is refused */
     size_t held;               /* bytes of EDGE_BUDGET that are in use */
     uint32_t subscribers;

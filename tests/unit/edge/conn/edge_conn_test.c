@@ -156,7 +156,6 @@ TEST(test_a_peer_that_is_stopping_asks_clients_to_disconnect)
 
     client_open(&client, NULL);
     assert_true(client_ask(&client, "GET /v1/kv/n/k", ""));
-    assert_true(edge_conn_may_pause(client.conn));
     assert_false(edge_conn_is_polling(client.conn, client.slot) ||
                  edge_conn_is_uploading(client.conn));
     edge_leave(client.edge);

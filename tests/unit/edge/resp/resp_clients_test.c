@@ -205,7 +205,7 @@ TEST(test_UNBLOCK_answers_a_blocked_client_and_takes_nothing)
     admin.edge->config.closed = on_output;
     for (unsigned i = 0; i < 2; i++) {
         assert_true(redis_ask(&owner->client, i ? "BLMOVE q r LEFT LEFT 0" : "BLPOP q 0"));
-        while (owner->client.op.wait_ms == 0) {
+        while (!resp_is_blocked(resp_of(owner->client.conn))) {
             act(&admin, "CLIENT UNBLOCK 1");
             redis_hears(&admin, ":0\r\n"); /* it is not blocked yet */
             assert_true(owner_answer(owner));

@@ -215,7 +215,7 @@ TEST(test_Y3_flushall_deletes_from_all_strong_databases_at_once)
         in = reader_over(is_large ? SLICE_NONE : client.op.kv.body);
         for (unsigned i = 0; i < 4 && !is_large; i++) {
             assert_true(txn_part_take(&in, &part));
-            assert_slice(part.ns, i < 2 ? "db1" : "strong");
+            assert_slice(part.ns, i < 2 ? "strong" : "db1");
             assert_slice(part.key, i % 2 ? "b" : "a");
         }
         assert_true(redis_reply(&client, &(struct result){.kind = client.op.kind}));

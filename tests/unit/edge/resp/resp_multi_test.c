@@ -333,7 +333,7 @@ TEST(test_a_full_database_refuses_growth_in_a_transaction)
     resp_peer(owner->client.conn->edge)->has_maxmemory = true;
     assert_has(owner_ask(owner, "EXEC"), "-EXECABORT Transaction discarded because of: OOM ");
     assert_has(owner_ask_all(owner, "MULTI;DEL a;LPUSH b 1;EXEC"),
-               "+QUEUED\r\n-" RESP_OOM "\r\n-EXECABORT ");
+               "+QUEUED\r\n-" REDIS_OOM "\r\n-EXECABORT ");
     assert_has(owner_ask_all(owner, "MULTI;EXPIRE a 9;DEL a b;EXEC"), "*2\r\n:1\r\n:1\r\n");
     owner_says(owner, "SET a 1", "+OK\r\n"); /* the owner decides about a single command */
     owner_close(owner);
@@ -345,9 +345,9 @@ TEST(test_a_full_database_refuses_growth_before_the_first_write_of_a_script)
 
     owner->client.conn->edge->config.full = is_full;
     resp_peer(owner->client.conn->edge)->has_maxmemory = true;
-    assert_has(owner_ask(owner, "EVAL redis.call('set',KEYS[1],1) 1 a"), "-" RESP_OOM);
+    assert_has(owner_ask(owner, "EVAL redis.call('set',KEYS[1],1) 1 a"), "-" REDIS_OOM);
     owner_says(owner, "EVAL redis.call('del','b')return~redis.call('incr','a') 1 a", ":1\r\n");
-    assert_has(owner_ask(owner, "EVAL #!lua\nreturn~1 0"), "-" RESP_OOM);
+    assert_has(owner_ask(owner, "EVAL #!lua\nreturn~1 0"), "-" REDIS_OOM);
     owner_says(owner, "EVAL #!lua~flags=no-writes\nreturn~1 0", ":1\r\n");
     owner_says(owner, "EVAL #!lua~flags=allow-oom\nreturn~redis.call('incr','a') 1 a", ":2\r\n");
     assert_has(owner_ask(owner, "INFO commandstats"),

@@ -18,13 +18,15 @@ struct owner {
         struct crdt_object object;
     } * keys[OWNER_KEYS]; /* by hash */
     uint64_t stamp;
-    instant now;       /* when it answers */
-    unsigned ops;      /* that commands have cost */
-    unsigned pauses;   /* of scripts; they do not count as ops */
-    bool was_absent;   /* the latest steps have created their key, or created it again */
-    unsigned programs; /* that were run; they count as ops too */
-    bool has_waiters;  /* at all keys, for the steps of programs */
-    void *cache;       /* of the value type */
+    instant now;             /* when it answers */
+    unsigned ops;            /* that commands have cost */
+    unsigned pauses;         /* of scripts; they do not count as ops */
+    bool was_absent;         /* the latest steps have created their key, or created it again */
+    unsigned programs;       /* that a sequencer has run; they count as ops too */
+    unsigned local_programs; /* the same for the entry peer */
+    unsigned key_uses, key_writes; /* by the steps of programs */
+    bool has_waiters;              /* at all keys, for the steps of programs */
+    void *cache;                   /* of the value type */
     size_t used;
     uint8_t room[64u << 20]; /* what values point into */
 };
@@ -151,22 +153,6 @@ static inline struct slice owner_txn(struct owner *owner, struct slice request)
     return writer_done(&out);
 }
 
-/* What a script hears of the first key that it asks about; an owner has no drafts. */
-static inline struct slice owner_script(struct owner *owner, struct slice request,
-                                        uint64_t *revision)
-{
-    struct reader in = reader_over(request);
-    struct txn_part part;
-    struct crdt_object *object;
-    struct slice answers;
-
-    assert_true(txn_part_take(&in, &part));
-    object = owner_object(owner, part.key);
-    answers = owner_edit(owner, object, part.then);
-    *revision = crdt_object_stamp_max(object);
-    return answers;
-}
-
 /* The keys of a program. It changes them in place, and logs their earlier states. */
 struct owner_keys {
     struct owner *owner;
@@ -184,17 +170,25 @@ static inline enum status owner_keys_apply(void *context, struct slice key, stru
     struct owner_undo *undo = malloc(sizeof *undo);
     struct dot dot = {CRDT_SHOWN_ACTOR, ++keys->owner->stamp};
     struct value_call call = keys->call;
+    enum status status;
 
     assert_true(undo && redis_steps_are_valid(steps));
     undo->previous = keys->last;
+    if (key.data[0] == 0) /* of another namespace */
+        key = slice_of((const char *)key.data + strlen((const char *)key.data + 1) + 2,
+                       key.size - strlen((const char *)key.data + 1) - 2);
     undo->object = owner_object(keys->owner, key);
     crdt_object_copy(&undo->before, undo->object);
     keys->last = undo;
-    call.steps = steps;
+    call.steps =
+        slice_of(memcpy(owner_room(keys->owner, steps.size), steps.data, steps.size), steps.size);
     if (keys->owner->has_waiters && txn_ticket_find(steps).flags & TICKET_DEFERS)
         return buffer_append(answers, &(uint8_t){ANSWER_STOP}, 1) ? STATUS_NOT_MODIFIED
                                                                   : STATUS_MEMORY;
-    return redis_value_type.apply(undo->object, &dot, &call, answers);
+    status = redis_value_type.apply(undo->object, &dot, &call, answers);
+    keys->owner->key_uses++;
+    keys->owner->key_writes += status == STATUS_OK;
+    return status;
 }
 
 static inline void owner_keys_expect(void *context, struct slice key)
@@ -225,8 +219,54 @@ static inline void owner_keys_undo(void *context)
     owner_keys_unwind(context, ((struct owner_keys *)context)->mark, true);
 }
 
-/* Runs a program as the sequencer does. */
-static inline enum status owner_program(struct owner *owner, struct slice program,
+static inline int owner_order(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Lists the keys, including those that the program has created. Each channel has two subscribers.
+ */
+static inline enum status owner_keys_ask(void *context, const struct value_query *query,
+                                         struct slice *answer)
+{
+    struct owner *owner = ((struct owner_keys *)context)->owner;
+    const char **names = owner_room(owner, OWNER_KEYS * sizeof *names);
+    struct writer out = writer_over(owner_room(owner, 1u << 18), 1u << 18);
+    uint32_t count = 0;
+
+    for (unsigned i = 0; query->kind == QUERY_NAMES && i < OWNER_KEYS; i++) {
+        struct slice name = owner->keys[i] ? slice_text(owner->keys[i]->name) : SLICE_NONE;
+
+        if (name.size > 0 && !crdt_object_is_dead(&owner->keys[i]->object, 0) &&
+            slice_has_prefix(name, query->name) && slice_compare(name, query->after) > 0)
+            names[count++] = owner->keys[i]->name;
+    }
+    qsort(names, count, sizeof *names, owner_order);
+    if (query->kind == QUERY_NAMES)
+        write_u8(&out, count > query->limit);
+    count = count > query->limit ? query->limit : count;
+    write_u32(&out, query->kind == QUERY_NAMES ? count : 2);
+    for (uint32_t i = 0; i < count; i++) {
+        write_u16(&out, (uint16_t)strlen(names[i]));
+        write_slice(&out, slice_text(names[i]));
+    }
+    *answer = writer_done(&out);
+    return STATUS_OK;
+}
+
+/* Appends the revisions of the last key that a program has used. */
+static inline void owner_put_used(const struct owner_keys *keys, struct buffer *reply)
+{
+    const struct owner_undo *last = keys->last;
+    const char *name = (const char *)last->object - offsetof(struct owner_key, object);
+
+    redis_value_type.put_used(reply, &(struct value_used){slice_text(name),
+                                                          crdt_object_stamp_max(&last->before),
+                                                          crdt_object_stamp_max(last->object)});
+}
+
+/* Runs a program as the sequencer does, or with a suspension as an entry peer does. */
+static inline enum status owner_program(struct owner *owner, struct slice program, bool is_local,
                                         struct slice *reply)
 {
     struct owner_keys keys = {.owner = owner,
@@ -236,15 +276,30 @@ static inline enum status owner_program(struct owner *owner, struct slice progra
                                        .cache = &owner->cache,
                                        .alloc = owner_room,
                                        .context = owner}};
-    const struct value_keys access = {owner_keys_apply, owner_keys_expect, owner_keys_mark,
-                                      owner_keys_undo, &keys};
+    struct value_suspension suspension = {0};
+    const struct value_keys access = {resp_ns(resp_of(owner->client.conn)),
+                                      owner_keys_apply,
+                                      owner_keys_expect,
+                                      owner_keys_mark,
+                                      owner_keys_undo,
+                                      owner_keys_ask,
+                                      is_local ? &suspension : NULL,
+                                      &keys};
     struct buffer out;
     enum status status;
 
-    owner->programs++;
+    owner->programs += !is_local;
+    owner->local_programs += is_local;
     buffer_init(&out, VALUE_SIZE_MAX);
-    status = redis_value_type.run(&keys.call, &access, &out);
+    do {
+        suspension.work = 0;
+        status = redis_value_type.run(&keys.call, &access, &out);
+        owner->pauses += status == STATUS_INCOMPLETE;
+    } while (status == STATUS_COLD || status == STATUS_INCOMPLETE);
+    if (status == STATUS_OK && keys.last && redis_value_type.wants_used(program))
+        owner_put_used(&keys, &out);
     owner_keys_unwind(&keys, NULL, status != STATUS_OK);
+    status = status == STATUS_NOT_MODIFIED || status == STATUS_MISSING ? STATUS_OK : status;
     *reply = SLICE_NONE;
     if (status == STATUS_OK && out.size > 0)
         *reply = slice_of(memcpy(owner_room(owner, out.size), out.data, out.size), out.size);
@@ -261,17 +316,15 @@ static inline bool owner_answer(struct owner *owner)
     struct result result = {.kind = op.kind, .value_count = 1, .values = &value};
 
     if (op.kind == OP_PAUSE) {
-        owner->pauses++;
         edge_set_wall(owner->client.edge, owner->client.edge->wall_ms);
         return redis_reply(&owner->client, &(struct result){.kind = op.kind});
     }
     owner->ops++;
     result.types = 1u << TYPE_VALUE;
-    if (op_is_update(&op, UPDATE_PROGRAM)) {
-        result.status = owner_program(owner, op.kv.body, &value.body);
+    if (op.kind == OP_PROGRAM || op_is_update(&op, UPDATE_PROGRAM)) {
+        result.status = owner_program(owner, op.kind == OP_PROGRAM ? op.program.text : op.kv.body,
+                                      op.kind == OP_PROGRAM, &value.body);
         result.outcome = result.status == STATUS_OK ? OUTCOME_NONE : OUTCOME_NOT_STORED;
-    } else if (op.kv.txn.script == SCRIPT_QUERY || op.kv.txn.script == SCRIPT_FIRST_QUERY) {
-        value.body = owner_script(owner, op.kv.body, &result.revision);
     } else if (op.kind == OP_UPDATE && op.kv.is_multi_row) {
         value.body = op.wait_ms ? SLICE_NONE : owner_txn(owner, op.kv.body);
     } else if (op.kind == OP_UPDATE) {

@@ -95,7 +95,7 @@ static const char *const RANDOM_COMMANDS[] = {
     "EVAL return~( 0",
 };
 
-TEST(test_random_pipelines_reply_as_in_a_spread_namespace)
+TEST(test_random_pipelines_reply_as_their_commands_do_one_by_one)
 {
     struct owner *spread = owner_open(), *together = owner_open_together();
     struct prng prng;
@@ -118,6 +118,7 @@ TEST(test_random_pipelines_reply_as_in_a_spread_namespace)
         lines[size] = 0;
         resp_of(spread->client.conn)->is_resp3 = round > 300;
         resp_of(together->client.conn)->is_resp3 = round > 300;
+        resp_of(spread->client.conn)->unbatched = 1000;
         (void)snprintf(expected, sizeof expected, "%s", owner_ask_all(spread, lines));
         replies = owner_ask_all(together, lines);
         if (strcmp(expected, replies) != 0)
@@ -186,7 +187,8 @@ TEST(test_expensive_commands_count_towards_the_limit_of_a_script)
     assert_true(redis_ask(&owner->client,
                           "EVAL redis.call('incr','n')~for~i=1,40~do~redis.call('bitcount','k')~"
                           "end 0"));
-    assert_int_equal(owner_program(owner, owner->client.op.kv.body, &reply), STATUS_UNSUPPORTED);
+    assert_int_equal(owner_program(owner, owner->client.op.kv.body, false, &reply), STATUS_OK);
+    assert_int_equal(reply.data[0], PROGRAM_DECLINED);
     owner_close(owner);
 }
 
@@ -212,7 +214,7 @@ TEST(test_a_large_read_is_left_to_the_entry_peer)
 
     owner_says(owner, "SETRANGE k 400000 x", ":400001\r\n");
     assert_true(redis_ask(&owner->client, "MGET k k k"));
-    assert_int_equal(owner_program(owner, owner->client.op.kv.body, &reply), STATUS_OK);
+    assert_int_equal(owner_program(owner, owner->client.op.kv.body, false, &reply), STATUS_OK);
     in = reader_over(reply);
     assert_true(program_take(&in, &record));
     assert_int_equal(record.kind, PROGRAM_DECLINED);
@@ -279,7 +281,9 @@ TEST(test_messages_are_published_after_the_commit)
     }
     assert_true(redis_ask(&owner->client, "EVAL return~redis.call('publish','c','m') 0"));
     assert_true(owner_answer(owner));
-    assert_true(op->kind == OP_PUBLISH && op->publish.mode == PUBLISH_COUNT);
+    assert_true(op->kind == OP_PUBLISH && op->publish.mode == PUBLISH_COMMITTED);
+    assert_false(redis_reply(&owner->client, &result));
+    redis_hears(&owner->client, ":2\r\n"); /* as counted before the commit */
     owner_close(owner);
 }
 
@@ -314,8 +318,7 @@ TEST(test_after_a_refusal_the_commands_run_one_by_one)
     assert_true(redis_ask_all(&owner->client, "INCR a;MSET b 1 c 2;INCR a"));
     assert_true(fail_op(owner, STATUS_QUOTA, OUTCOME_NOT_STORED));
     assert_true(op_is_update(&owner->client.op, UPDATE_EDIT) && owner_answer(owner));
-    assert_true(fail_op(owner, STATUS_QUOTA, OUTCOME_NOT_STORED));
-    assert_true(op_is_update(&owner->client.op, UPDATE_TXN) && owner_answer(owner));
+    assert_true(op_is_update(&owner->client.op, UPDATE_PROGRAM) && owner_answer(owner));
     assert_false(owner_answer(owner));
     redis_hears(&owner->client, ":1\r\n+OK\r\n:2\r\n");
     assert_pipeline(owner, "GET b;GET c", "$1\r\n1\r\n$1\r\n2\r\n", 1);
@@ -334,7 +337,7 @@ TEST(test_a_program_stays_within_the_prefix_of_its_token)
 {
     static const char *const forbidden[] = {
         "EVAL redis.call('incr','a1')~return~redis.call('get','b') 0", "MSET a1 5 b 5",
-        "RENAME a1 b", "EVAL return~1 1 b", "EVAL redis.call('publish','c','m') 0"};
+        "RENAME a1 b", "EVAL redis.call('publish','c','m') 0"};
     struct owner *owner = owner_open_together();
     struct tokens *tokens = tokens_new();
 
@@ -360,7 +363,7 @@ TEST(test_a_program_needs_the_scopes_of_its_commands)
         use_token(owner, tokens, (struct token){.scopes = writes ? TOKEN_WRITE : TOKEN_READ});
         assert_memory_equal(owner_ask(owner, writes ? "EVAL return~redis.call('get','k') 0"
                                                     : "EVAL_RO return~redis.call('incr','k') 0"),
-                            "-NOPERM ", 8);
+                            writes ? "-NOPERM " : "-ERR Wri", 8);
         assert_non_null(
             strstr(owner_ask_all(owner, writes ? "INCR k;GET k" : "GET k;INCR k"), "\n-NOPERM "));
         owner_close(owner);
@@ -422,11 +425,11 @@ TEST(test_a_truncated_program_is_rejected_or_ends_after_a_unit)
     assert_true(redis_ask_all(&owner->client, "EVAL return~1 0;MULTI;GET a;GET b;EXEC"));
     program = owner->client.op.kv.body;
     for (size_t size = 0; size < program.size; size++) {
-        enum status status = owner_program(owner, slice_of(program.data, size), &reply);
+        enum status status = owner_program(owner, slice_of(program.data, size), false, &reply);
 
         assert_true(status == STATUS_OK || status == STATUS_BAD);
         accepted += status == STATUS_OK;
     }
-    assert_int_equal(accepted, 2);
+    assert_int_equal(accepted, 3); /* after the head, the source and the script */
     owner_close(owner);
 }

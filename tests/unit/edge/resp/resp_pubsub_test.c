@@ -1,4 +1,5 @@
 /* resp_pubsub_test.c: channels, as clients of both versions of the protocol see them. */
+#include "redis_program.h"
 #include "resp_client.h"
 
 #define SECRET "gos_0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
@@ -297,6 +298,7 @@ TEST(test_a_message_waits_for_the_reply_of_a_script)
 {
     const struct result_heard heard = {
         .kind = LISTEN_CHANNEL, .channel = slice_text("c"), .body = slice_text("m")};
+    buffer_auto records = {.max = 100};
     struct client client;
 
     redis_open_strong(&client);
@@ -308,8 +310,11 @@ TEST(test_a_message_waits_for_the_reply_of_a_script)
     edge_conn_reply(client.conn, 0, 0,
                     &(struct result){.kind = OP_PUBLISH, .is_more = true, .publish.heard = &heard});
     redis_hears(&client, "");
-    redis_answer(&client, &(struct edit_answer){.kind = ANSWER_TEXT, .text = slice_text(":1\r\n")},
-                 1);
+    assert_true(program_put(&records, PROGRAM_REPLY, 0, slice_text(":1\r\n")));
+    redis_reply(&client,
+                &(struct result){.kind = OP_PROGRAM,
+                                 .value_count = 1,
+                                 .values = &(struct result_value){.body = buffer_slice(&records)}});
     redis_hears(&client, ":1\r\n>3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\nm\r\n");
     client_close(&client);
 }

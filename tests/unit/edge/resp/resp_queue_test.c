@@ -32,25 +32,6 @@ TEST(test_a_watched_key_that_has_changed)
     owner_close(owner);
 }
 
-/* One key too many refuses all. */
-TEST(test_a_transaction_has_bounds)
-{
-    struct client client;
-    char text[32];
-
-    redis_open_strong(&client);
-    assert_false(redis_ask(&client, "MULTI"));
-    client_take(&client);
-    for (unsigned i = 0; i <= TXN_PARTS_MAX; i++) {
-        (void)snprintf(text, sizeof text, "SET k%u 1", i);
-        assert_false(redis_ask(&client, text));
-        assert_memory_equal(client_take(&client), i < TXN_PARTS_MAX ? "+QUEU" : "-ERR ", 5);
-    }
-    assert_false(redis_ask(&client, "EXEC"));
-    assert_memory_equal(client_take(&client), "-EXECABORT ", 11);
-    client_close(&client);
-}
-
 TEST(test_subcommands_without_a_key)
 {
     struct owner *owner = owner_open();

@@ -134,28 +134,6 @@ TEST(test_a_long_walk_ends_with_its_client)
     client_close(&client);
 }
 
-/* Runs a command in a namespace that lists the keys a, b and x, one on each page. */
-static const char *ask_listed(struct owner *owner, const char *words)
-{
-    static const char *const keys[] = {"a", "b", "x"};
-    struct client *client = &owner->client;
-    bool is_open = redis_ask(client, words);
-
-    while (is_open) {
-        struct result_item item = {.value.type = TYPE_VALUE};
-        struct result page = {.kind = OP_LIST, .list.item_count = 1, .list.items = &item};
-        unsigned at = 0;
-
-        while (client->op.kind == OP_LIST &&
-               slice_compare(slice_text(keys[at]), client->op.list.after) <= 0)
-            at++;
-        item.key = slice_text(keys[at]);
-        page.list.is_truncated = at < 2;
-        is_open = client->op.kind == OP_LIST ? redis_reply(client, &page) : owner_answer(owner);
-    }
-    return client_take(client);
-}
-
 #define CHANGE "EVAL redis.call('del','a')redis.call('set','b',2)redis.call('rpush','c',1)"
 #define SCAN_ALL(options)                                                                          \
     "local~c,t='0',''repeat~local~r=redis.call('scan',c" options ")"                               \
@@ -168,7 +146,7 @@ TEST(test_a_listing_in_a_script_shows_its_own_writes_once)
     } rows[] = {
         {CHANGE "return~redis.call('keys','*') 0", "*3\r\n$1\r\nx\r\n$1\r\nb\r\n$1\r\nc\r\n"},
         {CHANGE "return~redis.call('keys','[ac]') 0", "*1\r\n$1\r\nc\r\n"},
-        {CHANGE SCAN_ALL(""), "$3\r\nbxc\r\n"},
+        {CHANGE SCAN_ALL(""), "$3\r\nxbc\r\n"},
         {CHANGE SCAN_ALL(",'type','LIST'"), "$1\r\nc\r\n"},
         {"EVAL return~redis.call('keys') 0", "-ERR Wrong number of args"},
         {"EVAL return~redis.call('scan','x') 0", "-ERR invalid cursor"},
@@ -178,8 +156,8 @@ TEST(test_a_listing_in_a_script_shows_its_own_writes_once)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct owner *owner = owner_open();
 
-        owner_other(owner, "set a 1");
-        assert_has(ask_listed(owner, rows[i].words), rows[i].reply);
+        owner_says(owner, "MSET a 1 b 1 x 1", "+OK\r\n");
+        assert_has(owner_ask(owner, rows[i].words), rows[i].reply);
         owner_close(owner);
     }
 }
@@ -188,9 +166,10 @@ TEST(test_keys_in_multi)
 {
     struct owner *owner = owner_open();
 
+    owner_says(owner, "MSET a 1 b 1", "+OK\r\n");
     owner_says(owner, "MULTI", "+OK\r\n");
     owner_says(owner, "DEL a", "+QUEUED\r\n");
     owner_says(owner, "KEYS [ab]", "+QUEUED\r\n");
-    assert_string_equal(ask_listed(owner, "EXEC"), "*2\r\n:0\r\n*1\r\n$1\r\nb\r\n");
+    assert_string_equal(owner_ask(owner, "EXEC"), "*2\r\n:1\r\n*1\r\n$1\r\nb\r\n");
     owner_close(owner);
 }

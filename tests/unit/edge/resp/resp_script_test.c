@@ -72,108 +72,27 @@ TEST(test_loading_a_script_does_not_run_it)
 /* Its owner gives up once. The entry peer runs it in slices, and its change is made once. */
 TEST(test_a_slow_script_leaves_its_owner_and_runs_in_slices)
 {
-    struct owner *owner = owner_open();
+    struct owner *owner = owner_open_together();
 
     owner_says(owner, "EVAL redis.call('incr',KEYS[1])~" DRAIN COUNT " 1 k", ":2\r\n");
     assert_true(owner->pauses >= 20);
-    assert_int_equal(owner->ops, 4);
+    assert_true(owner->programs == 1 && owner->local_programs == 1);
     owner_says(owner, "GET k", "$1\r\n2\r\n");
     owner_close(owner);
 }
 
 TEST(test_commands_that_scan_a_value_count_as_work_at_the_owner)
 {
-    struct owner *owner = owner_open();
+    struct owner *owner = owner_open_together();
 
-    owner_says(owner, "EVAL for~i=1,10000~do~redis.call('rpush',KEYS[1],i)~end 1 k", "$-1\r\n");
+    for (unsigned i = 0; i < 2; i++)
+        (void)owner_ask(
+            owner,
+            "EVAL local~t={}~for~i=1,5000~do~t[i]=i~end~redis.call('rpush','k',unpack(t)) 0");
     assert_true(
         redis_ask(&owner->client, "EVAL for~i=1,300~do~redis.call('lpos',KEYS[1],'x')~end 1 k"));
     assert_true(owner_answer(owner));
     owner_close(owner);
-}
-
-/* Another client changes the key whenever the script pauses. Returns the reply. */
-static const char *run_against_a_writer(struct owner *owner, const char *words, unsigned *tries)
-{
-    const struct slice args[] = {slice_text("incr"), slice_text("k")};
-    struct buffer step;
-    bool is_open = redis_ask(&owner->client, words);
-
-    buffer_init(&step, VALUE_SIZE_MAX);
-    assert_true(redis_step_put(&step, EDIT_CALL, false, args, 2));
-    for (*tries = 0; is_open; is_open = owner_answer(owner)) {
-        *tries += owner->client.op.kv.txn.script == SCRIPT_FIRST_QUERY;
-        if (owner->client.op.kind == OP_PAUSE)
-            (void)owner_edit(owner, owner_object(owner, args[1]), slice_of(step.data, step.size));
-    }
-    buffer_close(&step);
-    return client_take(&owner->client);
-}
-
-TEST(test_a_long_script_on_a_busy_key_commits_and_an_endless_one_runs_once)
-{
-    struct owner *owner = owner_open();
-    unsigned tries;
-
-    assert_string_equal(
-        run_against_a_writer(owner, "EVAL redis.call('incr','k')~for~i=1,1e6~do~end~return~7 0",
-                             &tries),
-        ":7\r\n");
-    assert_int_equal(tries, 4);
-    assert_has(run_against_a_writer(owner, "EVAL redis.call('incr','k')~while~1~do~end 0", &tries),
-               "-ERR the script needs more than");
-    assert_int_equal(tries, 2);
-    owner_close(owner);
-}
-
-/* Runs a script whose first read of "k" finds `stale`. The key's value is "1" by then. */
-static const char *run_on_stale_copy(struct owner *owner, const char *words, const char *stale)
-{
-    struct client *client = &owner->client;
-    const struct slice set[] = {slice_text("set"), slice_text("k"), slice_text("1")};
-    struct buffer steps;
-    char command[64];
-    bool is_open;
-
-    (void)snprintf(command, sizeof(command), "SET k %s", stale);
-    owner_says(owner, command, "+OK\r\n");
-    assert_true(redis_ask(client, words));
-    while (client->op.kv.txn.script != SCRIPT_FIRST_QUERY)
-        assert_true(owner_answer(owner));
-    is_open = owner_answer(owner);
-    buffer_init(&steps, 1000);
-    assert_true(redis_step_put(&steps, EDIT_CALL, false, set, 3));
-    (void)owner_edit(owner, owner_object(owner, set[1]), slice_of(steps.data, steps.size));
-    buffer_close(&steps);
-    while (is_open)
-        is_open = owner_answer(owner);
-    return client_take(client);
-}
-
-TEST(test_an_error_that_a_stale_read_has_caused_is_not_reported)
-{
-    static const char *const follow = "EVAL return~redis.call('incr',redis.call('get','k')..'x') 0";
-    struct token token = {
-        .scopes = TOKEN_READ | TOKEN_WRITE, .prefix_size = 8, .prefix = "strong/k"};
-    struct owner *owner = owner_open();
-    struct tokens *tokens = tokens_new();
-
-    assert_string_equal(
-        run_on_stale_copy(owner, "EVAL for~i=1,redis.call('get','k')+0~do~end~return~7 0", "1e9"),
-        ":7\r\n");
-    token_hash(slice_text(SECRET), token.hash);
-    assert_int_equal(tokens_merge(tokens, &token), STATUS_OK);
-    owner->client.edge->config.tokens = tokens;
-    owner_says(owner, "AUTH " SECRET, "+OK\r\n");
-    assert_string_equal(
-        run_on_stale_copy(
-            owner,
-            "EVAL local~v=redis.call('get','k')~return~redis.call('incr',v=='1'~and~'k1'~or~v) 0",
-            "other"),
-        ":1\r\n");
-    assert_has(owner_ask(owner, follow), "-NOPERM ");
-    owner_close(owner);
-    tokens_delete(tokens);
 }
 
 TEST(test_what_is_refused)
@@ -345,10 +264,10 @@ TEST(test_a_script_that_only_reads_runs_despite_object_lock)
 
     owner_other(owner, "SET a 5");
     assert_true(redis_ask(&owner->client, "EVAL return~redis.call('get',KEYS[1]) 1 a"));
-    while (owner->client.op.kv.update != UPDATE_EDIT ||
-           !redis_steps_only_read(owner->client.op.kv.body))
+    while (owner->client.op.kind != OP_PROGRAM)
         assert_true(redis_reply(&owner->client, &refusal));
-    assert_false(owner_answer(owner));
+    while (owner_answer(owner))
+        continue;
     redis_hears(&owner->client, "$1\r\n5\r\n");
     owner_close(owner);
 }

@@ -1,12 +1,12 @@
 /* resp_shared_test.c: scripts and cursors that move between two peers through RESP_NAMESPACE. */
-#include "resp/resp.h"
-#include "resp_client.h"
+#include "resp_owner.h"
 
 #define SHA "e0e1f9fabfc9d4800c877a703b823ac0578ff8db" /* of "return 1" */
 
 /* Two peers, and the rows that they share. */
 struct pair {
     struct client a, b;
+    struct owner *interpreter;
     struct row {
         char key[SHARED_KEY_SIZE], value[64];
         size_t size;
@@ -24,6 +24,7 @@ static struct pair *pair_open(void)
 
     redis_open_strong(&pair->a);
     redis_open_strong(&pair->b);
+    pair->interpreter = owner_open();
     return pair;
 }
 
@@ -31,6 +32,7 @@ static void pair_close(struct pair *pair)
 {
     client_close(&pair->a);
     client_close(&pair->b);
+    owner_close(pair->interpreter);
     free(pair);
 }
 
@@ -73,6 +75,11 @@ static const char *pair_ask(struct pair *pair, struct client *client, const char
                                                       : "");
             result.list.items = &item;
             result.list.item_count = result.list.is_truncated = true;
+        } else if (result.kind == OP_PROGRAM) {
+            result.status =
+                owner_program(pair->interpreter, client->op.program.text, true, &value.body);
+            result.values = &value;
+            result.value_count = 1;
         } else if (result.kind == OP_PUBLISH) {
             pair->flushes++;
         } else {

@@ -163,7 +163,7 @@ TEST(test_histograms_name_subcommands)
     client_close(&client);
 }
 
-/* The first attempt loses against another client, and must not be reported. */
+/* The sequencer declines the first attempt, which must not be reported. */
 TEST(test_monitor_shows_the_commands_of_a_script_once)
 {
     struct owner *owner = owner_open_together();
@@ -172,7 +172,8 @@ TEST(test_monitor_shows_the_commands_of_a_script_once)
     const char *text;
 
     take(&monitor, "MONITOR", 0);
-    assert_true(redis_ask(&owner->client, "EVAL return~redis.call('incr',KEYS[1]) 1 a"));
+    assert_true(redis_ask(
+        &owner->client, "EVAL local~n=redis.call('incr',KEYS[1])~for~i=1,1e7~do~end~return~n 1 a"));
     assert_true(owner_answer(owner));
     owner_other(owner, "SET a 5");
     while (owner_answer(owner))

@@ -84,7 +84,6 @@ TEST(test_the_last_ids_of_several_streams_are_of_one_moment)
     owner_other(owner, "XADD a 1-1 f v");
     owner_other(owner, "XADD b 7-1 f v");
     assert_true(redis_ask(&owner->client, "XREAD BLOCK 0 STREAMS b c a $ 0 $"));
-    assert_int_equal(txn_count(owner->client.op.kv.body), 2);
     assert_true(owner_answer(owner));
     owner_other(owner, "XADD a 2-1 g w");
     while (owner_answer(owner))

@@ -121,7 +121,7 @@ TEST(test_everything_that_begins_so)
     client_close(&client);
 }
 
-TEST(test_noloop_is_accepted_and_hides_no_change)
+TEST(test_noloop_hides_no_change_of_an_eventual_key)
 {
     struct client client;
 

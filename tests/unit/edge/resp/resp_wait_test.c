@@ -211,7 +211,7 @@ TEST(test_XREAD_is_blocked_once_it_has_the_last_ids)
         owner_other(owner, "xadd s 1-1 field value");
         while (is_open)
             is_open = owner_answer(owner);
-        assert_has(client_take(&owner->client), i < 2 ? "field" : "-WRONGTYPE");
+        assert_has(client_take(&owner->client), "field");
         owner_close(owner);
     }
 }
@@ -244,9 +244,10 @@ TEST(test_a_failed_command_gives_up_its_reservation)
 {
     struct owner *owner = owner_open();
 
-    owner_other(owner, "set k text");
     assert_true(redis_ask(&owner->client, "BLMOVE k j LEFT LEFT 0"));
     (void)next_wait(owner);
+    owner_other(owner, "rpush k x");
+    owner_other(owner, "set j text");
     end_wait(owner, WAIT_QUEUED);
     assert_true(next_wait(owner).flags & TICKET_LEAVES);
     assert_false(owner_answer(owner));
@@ -283,8 +284,9 @@ TEST(test_a_read_after_a_push_waits_for_a_woken_move)
     bool is_open;
 
     pusher.conn = edge_conn_new(owner->client.conn->edge, LISTENER_RESP, true, 0);
-    for (is_open = redis_ask(&owner->client, "BRPOPLPUSH a b 0"); !owner->client.op.wait_ms;)
-        assert_true(owner_answer(owner));
+    is_open = redis_ask(&owner->client, "BRPOPLPUSH a b 0");
+    while (next_wait(owner).flags & TICKET_DEFERS)
+        end_wait(owner, WAIT_NOT_NEEDED);
     mover = owner->client;
     owner->client = pusher;
     (void)owner_ask_all(owner, "SELECT strong;RPUSH a 1");

@@ -126,13 +126,6 @@ const struct seal_keyring *node_keyring(const struct node *node)
 
 static bool world_is_ordered;
 
-bool node_takes_batches(struct node *node, struct slice ns)
-{
-    (void)node;
-    (void)ns;
-    return false;
-}
-
 bool node_is_out_of_quota(const struct node *node, struct slice ns)
 {
     (void)node;

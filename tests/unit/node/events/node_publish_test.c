@@ -96,7 +96,7 @@ TEST(test_too_much_for_one_peer_is_refused)
     assert_int_equal(net->reply.status, STATUS_OVERLOAD);
     assert_int_equal(said, PUBLISH_AHEAD_MAX / sizeof(large));
     op = channel_say("a", "late");
-    op.publish.mode = PUBLISH_CHECK; /* a script is refused before its commit, and never after it */
+    op.publish.mode = PUBLISH_COUNT; /* a script is refused before its commit, and never after it */
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OVERLOAD);
     op.publish.mode = PUBLISH_COMMITTED;
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);

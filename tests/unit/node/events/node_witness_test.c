@@ -82,7 +82,7 @@ TEST(test_a_minority_cannot_publish_and_keeps_no_subscribers)
     assert_int_equal(net_do(net, 2, &op)->outcome, OUTCOME_UNKNOWN);
     net_run(net, 20000);
     assert_int_equal(net_do(net, 2, &op)->outcome, OUTCOME_NOT_STORED);
-    op.publish.mode = PUBLISH_CHECK;
+    op.publish.mode = PUBLISH_COUNT;
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_UNREACHABLE);
     op.publish.mode = PUBLISH_COMMITTED;
     assert_int_equal(net_do(net, 2, &op)->outcome, OUTCOME_UNKNOWN);

@@ -75,23 +75,20 @@ TEST(test_requests_fail_at_once_when_the_owners_are_dead)
 }
 
 /* The peer stalls, or loses its quorum, at every moment of a script's transaction. The script is
- * committed once or asked to run again; its outcome is never unknown. */
+ * committed once; its outcome is never unknown. */
 TEST(test_a_script_learns_its_outcome)
 {
     for (unsigned stalls = 0; stalls < 2; stalls++) {
         struct net *net = strong_net(3);
         int64_t committed = 0;
 
-        for (unsigned ms = 0; ms < 12; ms++) {
-            uint64_t revisions[2];
+        for (unsigned ms = 0; ms < 24; ms += 2) {
             struct op op;
             ticket asked;
 
             script_move(net, 0);
             net_run(net, 100);
-            (void)script_ask(net, 0, 0, &revisions[0]);
-            (void)script_ask(net, 0, 1, &revisions[1]);
-            op = script_end(revisions);
+            op = script_program(SCRIPT_MOVE, 0);
             asked = net_ask(net, 0, &op);
             net_run(net, ms);
             if (stalls)
@@ -101,7 +98,7 @@ TEST(test_a_script_learns_its_outcome)
             net_run(net, 15000);
             assert_int_equal(net->reply.ticket, asked);
             assert_int_equal(net->reply.status, STATUS_OK);
-            committed += 1 + net->reply.bodies[0][0];
+            committed += 2;
             assert_int_equal(script_number(net, 1, "b"), committed);
         }
         net_delete(net);

@@ -34,7 +34,7 @@ NET_MAYBE struct log_net log_net(unsigned count)
 /* A transaction that increments "k" and the keys "a0", "a1" and so on. */
 NET_MAYBE struct op log_increments(unsigned count)
 {
-    struct op op = script_op(SCRIPT_NONE);
+    struct op op = script_op();
     struct writer out = writer_over(script_room, sizeof script_room);
 
     for (unsigned i = 0; i <= count; i++) {

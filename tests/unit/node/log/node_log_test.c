@@ -226,7 +226,8 @@ static struct log_net run_cold_script(const char *text, instant *took)
     log.net->peers[log.owners[0]].is_cold = true;
     node_set_cache_limit(log.net->peers[log.owners[0]].node, 0);
     node_cache_clear(log.net->peers[log.owners[0]].node);
-    assert_true(program_put(&program, PROGRAM_HEAD, 0, SLICE_NONE));
+    assert_true(program_put_head(
+        &program, &(struct program_head){.deletes_max = UINT32_MAX, .trace_us = UINT32_MAX}));
     assert_true(program_put_source(&program, sha, slice_text(text)));
     assert_true(program_put_command(&program, PROGRAM_EVAL, 0, &name, 1));
     op.kv.body = slice_of(program.data, program.size);

@@ -292,7 +292,7 @@ TEST(test_F15_a_deletion_under_the_lock_ends_with_a_pause)
 TEST(test_F15_a_transaction_aborts_when_its_lock_is_lost)
 {
     struct net *net = strong_net(3);
-    struct op txn = script_op(SCRIPT_NONE);
+    struct op txn = script_op();
     struct writer out = writer_over(script_room, sizeof(script_room));
     struct buffer steps = {.max = 1000};
 
@@ -314,7 +314,7 @@ TEST(test_a_deletion_finds_the_keys_of_a_transaction_whose_coordinator_has_died)
 {
     for (unsigned ms = 0; ms < 25; ms++) {
         struct net *net = strong_net(3);
-        struct op txn = script_op(SCRIPT_NONE);
+        struct op txn = script_op();
         struct op erase = {.kind = OP_ERASE, .ns = slice_text(LOCKS), .awaits_job = true};
         struct writer out = writer_over(script_room, sizeof(script_room));
         struct buffer steps = {.max = 1000};

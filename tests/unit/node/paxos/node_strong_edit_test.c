@@ -273,25 +273,3 @@ TEST(test_a_retried_counter_update_returns_the_value)
     }
     net_delete(net);
 }
-
-/* A script's query makes a change and rolls it back. Its answer must belong to its revision. */
-TEST(test_a_repeated_query_sees_the_current_value)
-{
-    struct net *net = strong_net(3);
-    struct op op = strong_op(OP_UPDATE, NULL);
-    struct buffer query;
-
-    buffer_init(&query, 1000);
-    script_put_add(&query, "k", "1");
-    script_put_step(&query, EDIT_ROLLBACK, 0);
-    op.kv.update = UPDATE_EDIT;
-    op.kv.returns_value = op.kv.is_again = true;
-    op.kv.body = slice_of(query.data, query.size);
-    op.kv.once = (struct dot){77, 3000};
-    (void)strong_do(net, 0, OP_PUT, "1");
-    assert_memory_equal(net_do(net, 0, &op)->bodies[0] + 5, ":2", 2);
-    (void)strong_do(net, 0, OP_PUT, "5");
-    assert_memory_equal(net_do(net, 0, &op)->bodies[0] + 5, ":6", 2);
-    buffer_close(&query);
-    net_delete(net);
-}

@@ -1,24 +1,24 @@
-/* script_net.h: scripts that take one from the key "a" and add it to "b", in the namespace of
- * strong_net.h. */
+/* script_net.h: transactions and scripts in the namespace of strong_net.h. */
 #ifndef TEST_NODE_SCRIPT_NET_H
 #define TEST_NODE_SCRIPT_NET_H
 
+#include "hash.h"
 #include "redis.h"
+#include "redis_program.h"
 #include "strong_net.h"
 #include "txn.h"
 
-static uint8_t script_room[8192];
+static uint8_t script_room[8192] __attribute__((unused));
 
 static const char *const SCRIPT_KEYS[] = {"a", "b"};
 
-NET_MAYBE struct op script_op(enum script_step step)
+NET_MAYBE struct op script_op(void)
 {
     return (struct op){.kind = OP_UPDATE,
                        .kv.update = UPDATE_TXN,
                        .kv.is_multi_row = true,
                        .kv.returns_value = true,
                        .is_brief = true,
-                       .kv.txn.script = (uint8_t)step,
                        .ns = slice_text(LOCKS)};
 }
 
@@ -48,76 +48,50 @@ NET_MAYBE void script_put_part(struct writer *out, const char *key, const struct
     txn_part_put(out, &part);
 }
 
-/* Adds to a key as a script sees it, and returns what it replies; `revision` is what it has seen.
- */
-NET_MAYBE int64_t script_ask(struct net *net, unsigned peer, unsigned key, uint64_t *revision)
-{
-    struct op op = script_op(key == 0 ? SCRIPT_FIRST_QUERY : SCRIPT_QUERY);
-    struct writer out = writer_over(script_room, sizeof(script_room));
-    struct buffer steps;
-    const struct net_reply *reply;
-    struct reader in;
-    struct edit_answer answer;
+#define SCRIPT_MOVE "redis.call('decr', 'a') return redis.call('incr', 'b')"
 
-    buffer_init(&steps, 1000);
-    script_put_step(&steps, EDIT_CLOCK, 1000);
-    script_put_add(&steps, SCRIPT_KEYS[key], key == 0 ? "-1" : "1");
-    script_put_step(&steps, EDIT_ROLLBACK, 0);
-    script_put_part(&out, SCRIPT_KEYS[key], &steps);
-    buffer_close(&steps);
-    op.kv.body = writer_done(&out);
-    reply = net_do(net, peer, &op);
-    assert_int_equal(reply->status, STATUS_OK);
-    *revision = reply->revision;
-    in = reader_over(slice_of(reply->bodies[0], sizeof(reply->bodies[0])));
-    answer = edit_take_answer(&in);
-    assert_int_equal(answer.kind, ANSWER_TEXT);
-    return strtoll((const char *)answer.text.data + 1, NULL, 10);
+/* Returns an OP_PROGRAM with one script. Its text is valid until the next call. */
+NET_MAYBE struct op script_program(const char *source, uint8_t flags)
+{
+    static uint8_t bytes[2048];
+    buffer_auto text = {.max = sizeof bytes};
+    char sha[PROGRAM_SHA_SIZE + 1];
+
+    (void)snprintf(sha, sizeof sha, "%040llx",
+                   (unsigned long long)hash_xxh64(0, source, strlen(source)));
+    assert_true(program_put_head(&text, &(struct program_head){.flags = flags,
+                                                               .deletes_max = UINT32_MAX,
+                                                               .trace_us = UINT32_MAX}) &&
+                program_put_source(&text, sha, slice_text(source)) &&
+                program_put_command(&text, PROGRAM_EVAL, 0,
+                                    &(struct slice){(const uint8_t *)sha, PROGRAM_SHA_SIZE}, 1));
+    return (struct op){.kind = OP_PROGRAM,
+                       .is_brief = true,
+                       .ns = slice_text(LOCKS),
+                       .program.text = slice_of(memcpy(bytes, text.data, text.size), text.size)};
 }
 
-/* The end of a script that has seen these; without `writes` it has changed nothing. */
-NET_MAYBE struct op script_end_of(const uint64_t revisions[2], bool writes)
+/* Returns what the client of such a script gets. */
+NET_MAYBE const char *script_result(const struct net_reply *reply)
 {
-    struct op op = script_op(SCRIPT_COMMIT);
-    struct writer out = writer_over(script_room, sizeof(script_room));
+    static char text[sizeof reply->bodies[0]];
+    struct reader in = reader_over(slice_of(reply->bodies[0], sizeof text));
+    struct program_record record;
 
-    for (unsigned i = 0; i < 2; i++) {
-        struct buffer steps;
-
-        buffer_init(&steps, 1000);
-        script_put_step(&steps, EDIT_IF_REVISION, revisions[i]);
-        script_put_step(&steps, EDIT_CLOCK, 1000);
-        if (writes)
-            script_put_add(&steps, SCRIPT_KEYS[i], i == 0 ? "-1" : "1");
-        script_put_part(&out, SCRIPT_KEYS[i], &steps);
-        buffer_close(&steps);
-    }
-    op.kv.body = writer_done(&out);
-    return op;
+    do
+        assert_true(program_take(&in, &record));
+    while (record.kind != PROGRAM_REPLY && record.kind != PROGRAM_EXCEEDED);
+    (void)snprintf(text, sizeof text, "%.*s", (int)record.text.size,
+                   (const char *)record.text.data);
+    return text;
 }
 
-NET_MAYBE struct op script_end(const uint64_t revisions[2])
+/* Takes one from the key "a" and adds it to "b". */
+NET_MAYBE void script_move(struct net *net, unsigned peer)
 {
-    return script_end_of(revisions, true);
-}
+    struct op op = script_program(SCRIPT_MOVE, 0);
 
-/* Runs it until it is made; returns how many tries that took. */
-NET_MAYBE unsigned script_move(struct net *net, unsigned peer)
-{
-    for (unsigned tries = 1; tries < 20; tries++) {
-        uint64_t revisions[2];
-        int64_t a = script_ask(net, peer, 0, &revisions[0]),
-                b = script_ask(net, peer, 1, &revisions[1]);
-        struct op op = script_end(revisions);
-
-        assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
-        if (net->reply.bodies[0][0] == 0)
-            continue;
-        assert_int_equal(a, -b);
-        return tries;
-    }
-    fail_msg("peer %u is never made", peer);
-    return 0;
+    assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
 }
 
 NET_MAYBE int64_t script_number(struct net *net, unsigned peer, const char *key)

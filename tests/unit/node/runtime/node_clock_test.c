@@ -618,6 +618,9 @@ TEST(test_members_with_very_different_times_wait_for_a_majority)
 
         assert_int_equal(put_for(net, 0, "k", 1000)->status, STATUS_UNREACHABLE);
         assert_int_equal(put_for(net, 2, "k", 1000)->status, STATUS_UNREACHABLE);
+        assert_int_equal(
+            net_do(net, 0, &(struct op){.kind = OP_PROGRAM, .ns = slice_text("n")})->status,
+            STATUS_UNREACHABLE);
         net_boot(net, 1);
         net_run(net, 10000);
         for (unsigned i = 0; i < 3; i++) {

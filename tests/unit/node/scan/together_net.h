@@ -50,7 +50,7 @@ NET_MAYBE struct op together_move(const char *from, const char *to_ns, const cha
     const struct slice del[] = {slice_text("del"), slice_text(from)};
     struct writer out = writer_over(script_room, sizeof(script_room));
     struct txn_part part = {.ns = slice_text(to_ns), .key = slice_text(to), .type = UPDATE_EDIT};
-    struct op op = script_op(SCRIPT_NONE);
+    struct op op = script_op();
     struct buffer steps;
 
     buffer_init(&steps, 1000);

@@ -363,40 +363,6 @@ TEST(test_the_most_keys_change_as_one)
     net_delete(net);
 }
 
-/* Returns how often a script that read two absent keys must run again if its peer stalls at some
- * point of the validation, for so long that a key could be set, deleted and collected. */
-static unsigned reruns_after_a_stall(bool collects)
-{
-    struct net *net = strong_net_of(3, 1);
-    unsigned reruns = 0;
-
-    for (unsigned i = 0; i < 3 && collects; i++)
-        gc_on(net, i);
-    for (unsigned i = 0; i < 3 * 4; i++) {
-        uint64_t revisions[2];
-        struct op op;
-
-        do { /* until the working copies are confirmed */
-            (void)script_ask(net, i % 3, 0, &revisions[0]);
-            (void)script_ask(net, i % 3, 1, &revisions[1]);
-            op = script_end_of(revisions, false);
-        } while (net_do(net, i % 3, &op)->bodies[0][0] == 0);
-        (void)net_ask(net, i % 3, &op);
-        net_run(net, i / 3);
-        net->peers[i % 3].sleeps_until = net->now + INSTANT_MS(3500);
-        net_run(net, 12000);
-        reruns += net->reply.status == STATUS_OK && net->reply.bodies[0][0] == 0;
-    }
-    net_delete(net);
-    return reruns;
-}
-
-TEST(test_an_absent_key_is_not_trusted_across_a_garbage_collection)
-{
-    assert_int_equal(reruns_after_a_stall(false), 0);
-    assert_true(reruns_after_a_stall(true) > 0);
-}
-
 TEST(test_concurrent_transactions_do_not_use_up_the_tasks)
 {
     struct net *net = strong_net(1);

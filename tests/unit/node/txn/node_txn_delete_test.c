@@ -16,7 +16,7 @@ static const char *key_name(unsigned index)
 /* A transaction that runs DEL, or INCR, on the first `count` keys. */
 static struct op each_of(const char *command, unsigned count)
 {
-    struct op op = script_op(SCRIPT_NONE);
+    struct op op = script_op();
     struct writer out = writer_over(script_room, sizeof script_room);
 
     for (unsigned i = 0; i < count; i++) {

@@ -5,7 +5,7 @@
 /* Adds 1 to the keys a and b, as a Redis client would. */
 static struct op add_to_both(uint32_t timeout_ms)
 {
-    struct op op = script_op(SCRIPT_NONE);
+    struct op op = script_op();
     struct writer out = writer_over(script_room, sizeof(script_room));
 
     for (unsigned i = 0; i < 2; i++) {

@@ -5,7 +5,7 @@
 /* Adds 1 to the keys a<number> and b<number>. */
 static struct op add_to(unsigned number)
 {
-    struct op op = script_op(SCRIPT_NONE);
+    struct op op = script_op();
     struct writer out = writer_over(script_room, sizeof(script_room));
 
     for (char letter = 'a'; letter <= 'b'; letter++) {

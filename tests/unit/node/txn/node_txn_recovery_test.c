@@ -30,7 +30,7 @@ static ticket begin(struct net *net, size_t size)
     static const uint8_t text[2000];
     struct writer out = writer_over(request, sizeof(request));
     struct writer step = writer_over(steps, sizeof(steps));
-    struct op op = script_op(SCRIPT_NONE);
+    struct op op = script_op();
 
     edit_put(&step, &(struct edit_step){.kind = EDIT_SET, .text = slice_of(text, size)});
     for (unsigned i = 0; i < KEYS; i++)
@@ -184,27 +184,5 @@ TEST(test_garbage_collection_spares_a_slow_transaction)
     net->delay_ms = 0;
     net_run(net, 3000);
     assert_int_not_equal(net->answered[asked % NET_ANSWERS], 0);
-    net_delete(net);
-}
-
-TEST(test_a_script_that_has_committed_does_not_time_out)
-{
-    struct net *net = strong_net(3);
-    uint64_t revisions[2];
-    struct op op;
-
-    (void)script_ask(net, 0, 0, &revisions[0]);
-    (void)script_ask(net, 0, 1, &revisions[1]);
-    op = script_end(revisions);
-    op.timeout_ms = 1000;
-    net->kept.ticket = net_ask(net, 0, &op);
-    (void)run_until(net, 0, PHASE_APPLY);
-    net->peers[1].is_held = net->peers[2].is_held = true;
-    net_run(net, 1200);
-    assert_non_null(in_phase(net, 0, PHASE_APPLY));
-    assert_int_equal(net->kept.status, STATUS_OK);
-    assert_int_equal(net->kept.bodies[0][0], 1);
-    net->peers[1].is_held = net->peers[2].is_held = false;
-    assert_int_equal(script_number(net, 1, "b"), 1);
     net_delete(net);
 }

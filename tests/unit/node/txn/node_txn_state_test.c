@@ -94,26 +94,3 @@ TEST(test_a_reader_sees_one_moment)
     assert_true(changes > 50);
     net_delete(net);
 }
-
-/* Who has looked too often takes the keys. If one of them does not answer then, what it had shown
- * before is no answer. */
-TEST(test_who_takes_keys_forgets_what_they_had_shown)
-{
-    struct net *net = strong_net(3);
-    struct op op = all_of(EDIT_GET, "");
-    struct node *node = net->peers[1].node;
-    struct node_txn *txn;
-    enum status why;
-
-    node->fx = &net->fx;
-    txn = node_txn_new(node, op.kv.body, &why);
-    assert_non_null(txn);
-    for (uint32_t i = 0; i < txn->count; i++)
-        txn->keys[i].answer = blob_copy(slice_text("old"));
-    node_txn_start(node, txn);
-    for (uint32_t i = 0; i < txn->count; i++)
-        assert_null(txn->keys[i].answer);
-    effects_reset(&net->fx);
-    node->fx = NULL;
-    net_delete(net);
-}

@@ -1,0 +1,299 @@
+/* node_strong_direct.c: runs a program, a transaction or a barrier at the sequencer of a `together`
+ * namespace (docs/internals/log.md#requests).
+ *
+ * The request runs within one step, on private copies of its keys. If it finishes, the changed
+ * copies join one entry of the log. If a key is not available, the copies are discarded, and the
+ * request runs again from its start. */
+#include "node_strong_direct.h"
+
+#define RUNS_MAX 100u     /* then the request is declined */
+#define FULL_TRIES_MAX 4u /* then even the reserves of the disks are used up */
+#define RUNS_PER_WAIT 10u /* as which a wait for a lock or a chunk counts */
+#define QUERY_POLL_US INSTANT_MS(200)
+
+/* --- transactions */
+
+/* Applies one branch of all parts, and appends the reply of txn.h. Returns the first error. */
+static enum status direct_branch(struct direct *direct, bool is_then, bool *holds,
+                                 struct buffer *reply)
+{
+    struct reader in = reader_over(direct->task->op.kv.body);
+    enum status first = STATUS_OK;
+    struct txn_part part;
+
+    reply->size = 0;
+    if (!buffer_append(reply, &(uint8_t){is_then}, 1))
+        return STATUS_OVERLOAD;
+    while (direct->status == STATUS_OK && txn_part_take(&in, &part)) {
+        struct slice steps = is_then ? part.then : part.other;
+        size_t start = reply->size + 4;
+        enum status status = !buffer_append(reply, &(uint32_t){0}, 4) ? STATUS_TOO_LARGE
+                             : steps.size > 0 ? node_direct_apply(direct, part.key, steps, reply)
+                                              : STATUS_OK;
+        struct reader answers;
+
+        if (status != STATUS_OK && status != STATUS_NOT_MODIFIED) {
+            first = first == STATUS_OK || status == STATUS_TYPE ? status : first;
+            continue;
+        }
+        answers = reader_over(slice_of(reply->data + start, reply->size - start));
+        write_u32(&(struct writer){reply->data + start - 4, .capacity = 4}, (uint32_t)answers.size);
+        while (reader_left(&answers) > 0)
+            *holds &= edit_take_answer(&answers).kind != ANSWER_STOP;
+    }
+    return direct->status == STATUS_OK ? first : direct->status;
+}
+
+/* Has the results of two-phase commit (node_strong_participant.c). */
+static enum status direct_transaction(struct direct *direct, struct buffer *reply)
+{
+    const struct value_ops *type = direct->node->value_type;
+    struct reader in = reader_over(direct->task->op.kv.body);
+    bool holds = true, only_reads = true;
+    struct txn_part part;
+    enum status status;
+
+    while (txn_part_take(&in, &part)) {
+        if (part.type != UPDATE_EDIT || (part.then.size > 0 && !type->is_valid(part.then)) ||
+            (part.other.size > 0 && !type->is_valid(part.other)))
+            return STATUS_BAD;
+        only_reads &= part.then.size > 0 && part.other.size == 0 && type->is_read_only(part.then);
+        node_direct_expect(direct, part.key);
+    }
+    status = direct_branch(direct, true, &holds, reply);
+    if (holds || status == STATUS_TYPE || direct->status != STATUS_OK)
+        return status;
+    if (only_reads && status == STATUS_OK) {
+        reply->data[0] = false;
+        return STATUS_OK;
+    }
+    node_direct_undo(direct);
+    return direct_branch(direct, false, &holds, reply);
+}
+
+/* --- waiting for keys */
+
+static void direct_unblocked(struct node *node, struct node_task *read,
+                             const struct node_outcome *outcome)
+{
+    struct node_task *task = node_task_find(node, read->parent);
+
+    node_task_end(node, read);
+    if (task && task->step == STEP_ROUND)
+        node_task_pause_for(node, task, outcome->status == STATUS_OK ? 0 : INSTANT_MS(20));
+}
+
+/* An ordinary read waits for a lock, and recovers an abandoned one. */
+static void direct_await(struct direct *direct)
+{
+    struct node *node = direct->node;
+    struct node_task *task = direct->task, *read;
+    struct direct_key *key = direct->blocked;
+    struct op op = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .is_brief = true};
+
+    if (direct->is_asking) {
+        task->retry.waits++;
+        node_task_pause_for(node, task, QUERY_POLL_US); /* the answer ends the pause */
+        return;
+    }
+    if (!key || (direct->is_missing && !key->is_loaded)) {
+        task->retry.waits++;
+        node_log_await_row(node, direct->log, task);
+        return;
+    }
+    task->retry.waits += RUNS_PER_WAIT;
+    op.ns = task->op.ns;
+    op.key = key->name;
+    if (key->is_loaded) {
+        node_direct_select(direct, key);
+        node_chunks_prefetch(node, direct->round);
+    } else if ((read = node_own_task(node, &op, task->deadline))) {
+        node_task_child(read, direct_unblocked, task->id, 0);
+        node_task_begin(node, read);
+        return;
+    }
+    node_task_pause(node, task);
+}
+
+/* Wakes the clients that wait for the changed keys. */
+static void direct_wake(struct direct *direct)
+{
+    struct node *node = direct->node;
+    const struct map_entry *at = NULL;
+    void *value;
+
+    while (node_strong_has_rounds(node) && (at = map_next(&direct->keys, at, NULL, &value))) {
+        struct direct_key *key = value;
+        struct node_task *round;
+
+        node_direct_select(direct, key);
+        if (!key->now.is_changed || !(round = node_strong_round(node, direct->step)))
+            continue;
+        node_direct_object(&key->now, &node->object_b);
+        node_strong_unpark(round);
+        node_queue_applied(node, round, &node->object_b, true);
+        if (round->round.phase == ROUND_BLOCKED && !list_is_empty(&round->round.waiting))
+            node_round_start(node, round);
+    }
+}
+
+/* --- the request */
+
+static enum status direct_ask(void *context, const struct value_query *query, struct slice *answer)
+{
+    struct direct *direct = context;
+
+    if (direct->status == STATUS_OK && direct->is_void)
+        direct->status = STATUS_COLD;
+    if (direct->status != STATUS_OK)
+        return direct->status;
+    direct->status = node_query_ask_direct(direct->node, direct->task, query, answer);
+    direct->has_asked = true;
+    direct->is_asking = direct->status == STATUS_COLD;
+    return direct->status;
+}
+
+/* Runs the request. COLD: it has to wait. */
+static enum status direct_execute(struct direct *direct, struct buffer *reply)
+{
+    struct node *node = direct->node;
+    struct value_keys keys = {.ns = direct->task->op.ns,
+                              .apply = node_direct_apply,
+                              .expect = node_direct_expect,
+                              .mark = node_direct_mark,
+                              .undo = node_direct_undo,
+                              .ask = direct_ask,
+                              .context = direct};
+    struct value_call call = node_value_call(node, node_wall_ms(node));
+    const struct op *op = &direct->task->op;
+    enum status status;
+
+    if (direct->task->retry.waits >= RUNS_MAX || !node_clock_is_known(node))
+        return STATUS_UNSUPPORTED;
+    call.steps = op->kv.body;
+    call.seed = hash_xxh64(op->kv.once.actor, &op->kv.once.stamp, sizeof(op->kv.once.stamp));
+    call.default_expiry = node_value_expiry(node, op->ns, call.wall_ms);
+    call.clock = &node->script_clock;
+    status = op->kv.update == UPDATE_DIRECT ? direct_transaction(direct, reply)
+             : node->value_type->run        ? node->value_type->run(&call, &keys, reply)
+                                            : STATUS_UNSUPPORTED;
+    return direct->is_void ? STATUS_COLD : direct->status == STATUS_OK ? status : direct->status;
+}
+
+static void direct_run(struct node *node, struct node_log *log, struct node_task *task)
+{
+    struct op op = {.kind = OP_UPDATE,
+                    .kv.update = UPDATE_EDIT,
+                    .kv.once = task->op.kv.once,
+                    .ns = task->op.ns};
+    struct node_task step = {.kind = TASK_OP, .op = op, .origin = node->self};
+    struct node_task round = {.kind = TASK_ROUND, .op = op};
+    struct direct direct = {
+        .node = node, .log = log, .task = task, .step = &step, .round = &round, .mark = 1};
+    buffer_auto reply = {.max = ANSWERS_SIZE_MAX};
+    const struct map_entry *at = NULL;
+    struct log_reply kept = {0};
+    uint32_t count = 0;
+    void *value;
+
+    step.coord.next.actor = CRDT_SHOWN_ACTOR;
+    map_init(&direct.keys, TXN_SCRIPT_PARTS_MAX, node->founding.hash_seed);
+    buffer_init(&direct.events, VALUE_SIZE_MAX);
+    kept.status = direct_execute(&direct, &reply);
+    if (direct.has_asked && kept.status != STATUS_COLD)
+        node_query_forget(node, task);
+    if (kept.status == STATUS_NOT_MODIFIED) {
+        kept = (struct log_reply){.status = STATUS_OK, .bytes = buffer_slice(&reply)};
+        node_task_answer(task, kept.bytes, 1);
+    } else if (kept.status == STATUS_OK &&
+               (kept.status = node_direct_commit(&direct, &count)) == STATUS_OK) {
+        if (task->op.kv.update == UPDATE_PROGRAM && node->value_type->wants_used(task->op.kv.body))
+            node_direct_put_used(&direct, &reply);
+        kept.bytes = buffer_slice(&reply);
+        node_task_answer(task, kept.bytes, 1);
+        if (node_notify_classes(node, op.ns))
+            node_direct_keep_events(&direct);
+    }
+    if (kept.status == STATUS_COLD) {
+        direct_await(&direct);
+    } else {
+        /* Even a refusal is kept if a duplicate could succeed later. */
+        if (count > 0 || node_strong_may_be_duplicated(task)) {
+            node_log_keep_reply(node, log, op.kv.once, &kept);
+            task->coord.is_sent = true;
+        }
+        task->coord.verdict = kept.status;
+        node_log_await_commit(node, log, task);
+        if (count > 0)
+            direct_wake(&direct);
+    }
+    while ((at = map_next(&direct.keys, at, NULL, &value))) {
+        node_direct_select(&direct, value);
+        node_chunks_free(&round);
+    }
+    map_close(&direct.keys);
+    buffer_close(&direct.events);
+}
+
+void node_direct_begin(struct node *node, struct node_task *task)
+{
+    struct node_log *log = NULL;
+    enum status status = STATUS_OVERLOAD;
+    enum log_request request;
+    struct log_reply reply;
+
+    if (!node_space_is_together(node, task->op.ns))
+        status = task->kind == TASK_OP ? STATUS_LAYOUT : STATUS_UNSUPPORTED;
+    else if (node_strong_open(node) && (log = node_log_of(node, task->op.ns)))
+        status = node_log_admit(node, log, task);
+    if (status != STATUS_OK && status != STATUS_COLD) {
+        node_task_fail(node, task, status);
+        return;
+    }
+    node_task_go(task, STEP_ROUND);
+    if (status == STATUS_COLD)
+        return;
+    blob_drop(&task->object);
+    task->coord.verdict = STATUS_OK;
+    task->coord.dot.stamp = 1;
+    if (task->op.kv.update == UPDATE_BARRIER && task->op.kv.body.size > 0) {
+        node_log_names(node, log, task);
+        return;
+    }
+    if (task->op.kv.update == UPDATE_BARRIER) {
+        if (slice_equal(task->op.key, slice_text(LOG_PAUSE_KEY)))
+            node_log_pause(node, log);
+        task->coord.dot.stamp = node_log_keys(log);
+        node_log_await_install(node, log, task,
+                               task->op.kv.closes > HISTORY_ANY_TIME ? task->op.kv.closes : 0);
+        return;
+    }
+    request = node_log_find_reply(node, log, &task->op, &reply);
+    if (request == LOG_REQUEST_ANSWERED) {
+        task->coord.verdict = reply.status;
+        node_task_answer(task, reply.bytes, 1);
+    } else if (node_strong_is_new(node, task, reply.forgotten)) {
+        direct_run(node, log, task);
+        return;
+    }
+    node_log_await_commit(node, log, task);
+}
+
+void node_direct_logged(struct node *node, struct node_task *task,
+                        const struct node_outcome *outcome)
+{
+    if (outcome->status == STATUS_OK) {
+        node_direct_send_events(node, task);
+        node_strong_reply_to(node, task, outcome);
+        return;
+    }
+    node_notify_round(node, task, KEY_EVENT_LOST);
+    if (outcome->status == STATUS_COLD)
+        node_direct_begin(node, task);
+    else if (outcome->status == STATUS_UNREACHABLE ||
+             (outcome->status == STATUS_NO_SPACE &&
+              (task->op.kv.update == UPDATE_BARRIER || task->pauses >= FULL_TRIES_MAX)))
+        node_task_fail(node, task, outcome->status);
+    else
+        node_task_pause(node, task);
+}

@@ -1,0 +1,64 @@
+/* node_strong_direct.h: one run of a direct request (node_strong_direct.c), and its private copies
+ * of keys (node_strong_copy.c). */
+#ifndef GOSSAMER_NODE_STRONG_DIRECT_H
+#define GOSSAMER_NODE_STRONG_DIRECT_H
+
+#include "node_program_impl.h"
+#include "paxos/node_strong_executor.h"
+
+/* The value of a key as clients see it. */
+struct direct_value {
+    struct crdt_value value;
+    bool exists; /* there is a value or a tombstone */
+    bool is_changed;
+};
+
+struct direct_key {
+    struct slice name, row;
+    uint64_t hash_prefix;
+    uint64_t version; /* of `row`; above its revision if it comes from a `spread` namespace */
+    struct direct_value first, marked, now;
+    uint32_t mark; /* to which `marked` belongs */
+    struct round_chunks *chunks;
+    bool is_loaded, has_expired;
+};
+
+struct direct {
+    struct node *node;
+    struct node_log *log;
+    struct node_task *task;
+    struct node_task *step;     /* stands for the request on one key */
+    struct node_task *round;    /* stands for that key's round, and holds its chunks */
+    struct map keys;            /* name -> struct direct_key */
+    struct direct_key *blocked; /* it needs a round first, or its chunks */
+    bool is_missing;            /* a row is being loaded */
+    bool has_asked, is_asking;  /* it has had a query; it waits for the answer to one */
+    bool is_void;               /* the run has taken such a row for absent */
+    enum status status;         /* why the run cannot finish */
+    uint32_t mark;
+    struct buffer events; /* n x (key size u16 | key | revision u64 | size u32 | events) */
+    size_t marked_events;
+    size_t read_size, write_size;
+    uint64_t time; /* the changes must be dated after this */
+};
+
+/* Makes an object of a value. */
+void node_direct_object(const struct direct_value *value, struct crdt_object *object);
+/* Makes direct->step and direct->round stand for a key. */
+void node_direct_select(struct direct *direct, const struct direct_key *key);
+/* These four implement struct value_keys. Their context is a struct direct. */
+void node_direct_expect(void *context, struct slice name);
+enum status node_direct_apply(void *context, struct slice name, struct slice steps,
+                              struct buffer *out);
+void node_direct_mark(void *context);
+void node_direct_undo(void *context);
+/* Adds all changes to the log, or none. Sets `count` to their number. */
+enum status node_direct_commit(struct direct *direct, uint32_t *count);
+/* Appends the revisions of each key to the reply of a program, after the commit. */
+void node_direct_put_used(const struct direct *direct, struct buffer *reply);
+/* Keeps the keyspace events with the task until the commit. Expiries come first. */
+void node_direct_keep_events(struct direct *direct);
+/* Sends those events after the commit. */
+void node_direct_send_events(struct node *node, struct node_task *task);
+
+#endif

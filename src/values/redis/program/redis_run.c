@@ -1,0 +1,273 @@
+/* redis_run.c: runs the units of a program (redis_program.h) in order.
+ *
+ * If a unit is stopped, the earlier ones are kept, unless it has already changed a key. A program
+ * with a suspension continues at the command that was interrupted. */
+#include <stdlib.h>
+
+#include "redis_run.h"
+
+#define PROGRAM_WORK 300000u /* units (script.h), after which no further unit begins: 3 ms */
+#define UNIT_WORK 1000000u   /* after which a unit is declined, unless it can be suspended */
+/* Bytes of reply after which no further unit begins. The reply of a program that has written must
+ * stay short enough to be kept for retries. */
+#define WRITE_REPLY_SIZE (32u << 10)
+#define READ_REPLY_SIZE (1u << 20)
+
+static bool run_is_command(enum program_kind kind)
+{
+    return kind >= PROGRAM_CALL && kind <= PROGRAM_REPLY;
+}
+
+/* Decodes the command of a record. Returns false if it is malformed. */
+static bool run_decode(const struct redis_run *run, const struct program_record *record,
+                       struct run_call *call)
+{
+    const struct redis_edit edit = {.alloc = run->call->alloc, .context = run->call->context};
+    struct redis_call decoded = {.edit = &edit};
+
+    redis_call_read(&decoded, record->text);
+    *call = (struct run_call){.args = decoded.args,
+                              .count = decoded.count,
+                              .is_resp3 = run->head.flags & PROGRAM_RESP3,
+                              .is_taking = record->kind == PROGRAM_TAKE,
+                              .ticket = record->kind == PROGRAM_TAKE ? record->number : 0};
+    if (call->count == 0)
+        return false;
+    if (record->kind == PROGRAM_EVAL)
+        return call->args[0].size == PROGRAM_SHA_SIZE &&
+               (uint32_t)record->number < call->count - ((record->number & EVAL_FUNCTION) != 0);
+    call->command = run_command_find(call->args[0]);
+    return call->command && redis_arity_fits(call->command->arity, call->count);
+}
+
+/* Validates the records, learns the sources and cursors, and announces the keys. */
+static enum status run_prepare(struct redis_run *run)
+{
+    struct reader in = run->rest;
+    struct program_record record;
+    struct run_call call;
+    bool is_good = true;
+
+    while (is_good && program_take(&in, &record)) {
+        if (record.kind == PROGRAM_SOURCE && record.text.size >= PROGRAM_SHA_SIZE)
+            redis_cache_learn(run->cache, record.text);
+        else if (record.kind == PROGRAM_CURSOR && record.text.size <= KEY_SIZE_MAX)
+            is_good = program_put(&run->cursors, record.kind, record.number, record.text);
+        else if (record.kind == PROGRAM_WATCH && record.text.size > 0)
+            run->keys->expect(run->keys->context, record.text);
+        else if (record.kind == PROGRAM_BLOCK || record.kind == PROGRAM_REPLY)
+            continue;
+        else if (!run_is_command(record.kind) || !run_decode(run, &record, &call))
+            is_good = false;
+        else if (record.kind == PROGRAM_CALL)
+            run_expect(run, &call);
+        else if (record.kind == PROGRAM_EVAL)
+            for (uint32_t i = 1; i <= (uint32_t)record.number; i++)
+                run_expect_key(run, call.args[i + ((record.number & EVAL_FUNCTION) != 0)]);
+    }
+    return is_good && !in.is_bad ? STATUS_OK : STATUS_BAD;
+}
+
+/* --- units */
+
+/* Makes the next unit of a valid program the current one. Returns false if it is incomplete, or if
+ * the program is long enough without it. */
+static bool run_take_unit(struct redis_run *run)
+{
+    struct program_record record;
+    struct reader in = run->rest;
+    bool may_write = run->progress.writes > 0;
+    uint64_t left = 1;
+
+    run->is_block = false;
+    while (left > 0 && program_take(&in, &record)) {
+        struct reader words = reader_over(record.text);
+        const struct run_command *command;
+
+        run->is_block |= record.kind == PROGRAM_BLOCK;
+        left = record.kind == PROGRAM_BLOCK ? record.number : left - run_is_command(record.kind);
+        if (run_is_command(record.kind) && run->out->size > WRITE_REPLY_SIZE) {
+            command = run_command_find(read_slice(&words, read_u32(&words)));
+            may_write |= !command || command->writes;
+        }
+    }
+    if (left > 0 ||
+        (run->has_begun && (run->work > PROGRAM_WORK ||
+                            run->out->size > (may_write ? WRITE_REPLY_SIZE : READ_REPLY_SIZE))))
+        return false;
+    run->unit = reader_over(slice_of(in.data + run->rest.at, in.at - run->rest.at));
+    run->rest = in;
+    run->has_begun = true;
+    run->progress.deletes = 0;
+    run->before_unit = run->progress;
+    run->before_unit.out = run->out->size;
+    run->work_max = run->keys->suspension ? UINT64_MAX : run->work + UNIT_WORK;
+    return true;
+}
+
+/* Ends the block at once if a watched row no longer has its revision. */
+static bool run_watch(struct redis_run *run, const struct program_record *watch,
+                      struct reader *rest)
+{
+    struct writer out = writer_local(EDIT_STEP_SIZE);
+    struct edit_answer answer;
+
+    edit_put(&out, &(struct edit_step){.kind = EDIT_IF_REVISION, .number = (int64_t)watch->number});
+    if (!run_apply(run, watch->text, writer_done(&out), &answer))
+        return false;
+    if (run->keys->suspension && run->keys->suspension->is_void)
+        return run_check(run, STATUS_COLD);
+    if (answer.kind != ANSWER_STOP)
+        return true;
+    rest->at = rest->size;
+    return run_fits(run, program_put(run->out, PROGRAM_ABORTED, 0, SLICE_NONE));
+}
+
+static bool run_record(struct redis_run *run, const struct program_record *record)
+{
+    struct slice reply = record->text;
+    struct run_call call;
+
+    if (record->kind != PROGRAM_REPLY) {
+        (void)run_decode(run, record, &call);
+        if (record->kind == PROGRAM_EVAL)
+            return run_eval(run, record->number, &call);
+        call.is_tracked = run->head.flags & PROGRAM_TRACKED && !call.command->writes;
+        run->will_wait = call.ticket != 0 && run->head.flags & PROGRAM_DEFERS;
+        if (call.command->flags & CMD_PUBLISHES
+                ? !run_publish(run, &call, PROGRAM_PUBLISH, false, &reply)
+                : !run_command(run, &call, &reply))
+            return false;
+        run->will_wait &= run_is_nothing(reply);
+        if (call.command->flags & CMD_PUBLISHES && reply.data[0] != '-')
+            return true;
+    }
+    return run_fits(run, program_put(run->out, PROGRAM_REPLY, 0, reply));
+}
+
+/* Runs the rest of the current unit. */
+static bool run_unit(struct redis_run *run)
+{
+    struct value_suspension *suspension = run->keys->suspension;
+    struct program_record record;
+
+    for (struct reader in = run->unit; program_take(&in, &record); run->unit = in) {
+        if (suspension && suspension->work > SCRIPT_SLICE)
+            return run_check(run, STATUS_INCOMPLETE);
+        if (record.kind == PROGRAM_WATCH ? !run_watch(run, &record, &in)
+                                         : run_is_command(record.kind) && !run_record(run, &record))
+            return false;
+    }
+    if (run->progress.deletes >= run->head.deletes_max)
+        return run_stop(run, PROGRAM_UNAUDITED, run->progress.deletes);
+    /* The client's own peer reads a large reply within its memory budget. */
+    if (!suspension && run->progress.writes == run->before_unit.writes &&
+        run->out->size - run->before_unit.out > READ_REPLY_SIZE)
+        return run_stop(run, PROGRAM_DECLINED, 0);
+    for (size_t i = 0; run->has_unit_calls && i < RESP_COMMANDS_MAX; i++) {
+        run->calls[i] += run->unit_calls[i];
+        run->unit_calls[i] = 0;
+    }
+    run->has_unit_calls = false;
+    return true;
+}
+
+/* --- programs */
+
+/* Ends the reply, with the reason why the current unit was stopped if it was. */
+static enum status run_finish(struct redis_run *run)
+{
+    bool is_discarded = run->stop.kind && run->progress.writes != run->before_unit.writes;
+    bool has_fitted = true;
+
+    if (run->stop.kind)
+        run->out->size = is_discarded ? 0 : run->before_unit.out;
+    for (size_t i = 0; !is_discarded && run_command_at(i); i++)
+        if (run->calls[i] > 0)
+            has_fitted &= program_put(run->out, PROGRAM_CALLS, run->calls[i],
+                                      slice_text(run_command_at(i)->name));
+    if (run->stop.kind)
+        has_fitted &= program_put(run->out, run->stop.kind, run->stop.number, run->stop.text);
+    return !has_fitted ? STATUS_TOO_LARGE : is_discarded ? STATUS_NOT_MODIFIED : STATUS_OK;
+}
+
+static enum status run_units(struct redis_run *run)
+{
+    run->status = STATUS_OK;
+    while (reader_left(&run->unit) > 0 || run_take_unit(run))
+        if (!run_unit(run))
+            return run->status != STATUS_OK ? run->status : run_finish(run);
+    return run->has_begun ? run_finish(run) : STATUS_BAD;
+}
+
+static enum status run_open(struct redis_run *run)
+{
+    run->cache = redis_cache_of(run->call);
+    run->rest = reader_over(run->call->steps);
+    buffer_init(&run->answers, ANSWERS_SIZE_MAX);
+    buffer_init(&run->text, run->out->max);
+    buffer_init(&run->written, SIZE_MAX / 2);
+    buffer_init(&run->cursors, VALUE_SIZE_MAX);
+    if (!run->cache)
+        return STATUS_OVERLOAD;
+    return program_take_head(&run->rest, &run->head) ? run_prepare(run) : STATUS_BAD;
+}
+
+static void run_close(struct redis_run *run)
+{
+    script_delete(run->script.lua);
+    buffer_close(&run->answers);
+    buffer_close(&run->text);
+    buffer_close(&run->written);
+    buffer_close(&run->cursors);
+}
+
+void redis_run_abandon(struct value_suspension *suspension)
+{
+    if (suspension->state)
+        run_close(suspension->state);
+    free(suspension->state);
+    *suspension = (struct value_suspension){0};
+}
+
+/* A new program first waits for the keys that it has announced. */
+static enum status run_suspended(const struct value_call *call, const struct value_keys *keys,
+                                 struct buffer *reply)
+{
+    struct value_suspension *suspension = keys->suspension;
+    struct redis_run *run = suspension->state;
+    bool is_new = !run;
+    enum status status;
+
+    if (is_new && !(run = suspension->state = calloc(1, sizeof *run)))
+        return STATUS_OVERLOAD;
+    run->call = call;
+    run->keys = keys;
+    run->out = reply;
+    status = is_new ? run_open(run) : run_units(run);
+    if (is_new && status == STATUS_OK)
+        status = STATUS_COLD;
+    /* The wait compares the revisions, and a validation would only delay its place in the queue. */
+    if (status == STATUS_OK && run->will_wait && run->progress.writes == 0)
+        status = STATUS_MISSING;
+    suspension->size = run->answers.capacity + run->text.capacity + run->written.capacity +
+                       (run->script.lua ? script_size(run->script.lua) : 0);
+    if (status != STATUS_COLD && status != STATUS_INCOMPLETE)
+        redis_run_abandon(suspension);
+    return status;
+}
+
+enum status redis_run(const struct value_call *call, const struct value_keys *keys,
+                      struct buffer *reply)
+{
+    struct redis_run run = {.call = call, .keys = keys, .out = reply};
+    enum status status;
+
+    if (keys->suspension)
+        return run_suspended(call, keys, reply);
+    status = run_open(&run);
+    if (status == STATUS_OK)
+        status = run_units(&run);
+    run_close(&run);
+    return status;
+}
