@@ -101,7 +101,7 @@ bool node_txn_inherit(struct node *node, struct node_txn *txn, struct node_txn *
     for (uint32_t i = 0; i < held->count; i++)
         node_txn_key(txn, &held->keys[i].part)->is_requested = true;
     txn->name = held->name;
-    txn->wall_ms = held->wall_ms;
+    txn->wall_ms = node_wall_ms(node); /* a key may have expired while it was locked */
     txn->time = held->time;
     txn->admitted = held->admitted;
     list_move_all(&txn->queue, &held->queue);

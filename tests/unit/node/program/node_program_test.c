@@ -69,6 +69,25 @@ TEST(test_plain_writes_do_not_starve_a_program)
     }
 }
 
+TEST(test_a_key_that_expires_while_it_is_locked_ends_the_conflict)
+{
+    struct net *net = strong_net(3);
+
+    for (unsigned ms = 1; ms < 40; ms++) {
+        struct op put = strong_op(OP_PUT, "1");
+        struct op op = script_program("redis.call('incr', 'k') return redis.call('incr', 'b')", 0);
+
+        put.kv.ttl_ms = ms;
+        net->kept = (struct net_reply){.status = STATUS_INCOMPLETE};
+        net->kept.ticket = net_ask(net, 1, &op);
+        net_run(net, 3);
+        (void)net_ask(net, 0, &put);
+        net_run(net, 200);
+        assert_int_equal(net->kept.status, STATUS_OK);
+    }
+    net_delete(net);
+}
+
 TEST(test_J8_a_listing_after_a_script_finds_its_keys)
 {
     for (unsigned peer = 0; peer < 3; peer++) {
