@@ -581,9 +581,17 @@ struct node_task *node_chunk_done(struct node *node, struct node_task *child,
     node_task_end(node, child);
     if (!chunk)
         return NULL;
+    /* The chunks of a busy value are replaced all the time. One is lost only if a later attempt,
+     * which has read the root again, misses it too. */
+    if (status == STATUS_MISSING && chunks->status == STATUS_OK) {
+        uint64_t missed = hash_xxh64(0, chunk->name, CHUNK_NAME_SIZE);
+
+        status = missed == round->round.missed_chunk ? STATUS_CORRUPT : status;
+        round->round.missed_chunk = missed;
+    }
     if (status == STATUS_OK)
         chunk->state = chunk->state == CHUNK_MISSING ? CHUNK_LOADED : CHUNK_STORED;
-    else
+    else if (chunks->status == STATUS_OK)
         chunks->status = status;
     chunks->in_flight--;
     return chunks_run(node, round) ? NULL : round;
@@ -664,8 +672,11 @@ void node_chunks_finish(struct node *node, struct node_task *round, enum chunks_
         if (outcome == CHUNKS_CHOSEN ? chunk->state == CHUNK_REPLACED
                                      : outcome == CHUNKS_NOT_SENT && is_new)
             deletions_add(node, round, chunk->name);
+        /* A deleted chunk belongs to an earlier root, so the next attempt must not fetch it. */
         if (outcome != CHUNKS_CHOSEN &&
-            (chunk->state == CHUNK_LOADED || chunk->state == CHUNK_MISSING))
+            (chunk->state == CHUNK_LOADED ||
+             (chunk->state == CHUNK_MISSING && chunks->status != STATUS_MISSING &&
+              chunks->status != STATUS_CORRUPT)))
             chunks->all[kept++] = *chunk;
         else
             blob_drop(&chunk->bytes);

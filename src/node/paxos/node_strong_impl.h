@@ -43,6 +43,8 @@ void node_proposer_finish(struct node *node, struct node_task *round,
 
 /* Runs one attempt of a round in a `together` namespace. */
 void node_together_attempt(struct node *node, struct node_task *round);
+/* Finds out whether this peer is still the sequencer, and then starts the next attempt. */
+void node_together_confirm(struct node *node, struct node_task *round);
 
 /* --- node_strong_acceptor.c */
 

@@ -292,12 +292,12 @@ static void round_chunks_ready(struct node *node, struct node_task *round)
     enum status status = node_chunks_status(round);
     uint64_t row;
 
-    if (status == STATUS_MISSING) { /* a later version has replaced the chunk */
+    if (status == STATUS_MISSING || status == STATUS_CORRUPT) /* the root may be outdated */
         node_strong_chosen(node, round, &row)->row = 0;
-        status = STATUS_CORRUPT;
-    }
-    if (status != STATUS_OK) {
-        node_round_retry(node, round, status);
+    if (status == STATUS_MISSING && node_space_is_together(node, round->op.ns)) {
+        node_together_confirm(node, round);
+    } else if (status != STATUS_OK) {
+        node_round_retry(node, round, status == STATUS_MISSING ? STATUS_LAYOUT : status);
     } else if (round->round.phase == ROUND_FETCH_CHUNKS) {
         node_round_start(node, round);
     } else {

@@ -63,6 +63,18 @@ void node_together_attempt(struct node *node, struct node_task *round)
         node_proposer_fetch(node, round);
 }
 
+void node_together_confirm(struct node *node, struct node_task *round)
+{
+    struct node_log *log = node_log_of(node, round->op.ns);
+
+    node_chunks_finish(node, round, CHUNKS_NOT_SENT);
+    node_task_go(round, STEP_START);
+    if (log && node_log_is_leading(node, log))
+        node_log_await_commit(node, log, round);
+    else
+        node_round_retry(node, round, STATUS_LAYOUT);
+}
+
 /* A write with consistency=all must be in every replica's row, and not only in the log. The round
  * therefore sends the committed row to all of them. Returns false if no write needs that. */
 static bool together_spreads(struct node *node, struct node_task *round)

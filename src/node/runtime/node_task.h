@@ -201,6 +201,7 @@ struct task_round {
     bool is_unpromised;          /* this peer could not store its own promise of `ballot` */
     bool is_settled;             /* the version that the prepare has found is chosen */
     bool is_read_only;           /* this attempt has no ballot and refuses every change */
+    uint64_t missed_chunk;       /* a hash of the last chunk name that no owner had */
     uint8_t tries;
     uint8_t batch_size; /* when the chunks of the version began to be written */
     uint8_t polls;      /* consecutive checks of the lock that only read the local row */
