@@ -115,7 +115,9 @@ static void orphan_check(struct node *node, struct orphan_scan *scan)
     if (op.kv.body.size == 0)
         return;
     node_gc_due_by(node, first->prefix, node->wall_ms + ORPHAN_RETRY_MS);
-    if (scan->checks++ < ORPHAN_CHECKS_MAX)
+    /* Without the time this peer could not delete them. A check would only write the root, which
+     * keeps the GC round from collecting the tombstones of other chunks. */
+    if (node_clock_is_known(node) && scan->checks++ < ORPHAN_CHECKS_MAX)
         node_chunks_check(node, &op, first->prefix);
     scan->suspects.size = 0;
 }
