@@ -1,4 +1,4 @@
-/* resp_noloop.h: tells the changes of a client with CLIENT TRACKING NOLOOP from those of others.
+/* resp_noloop.h: separates the changes of a client with NOLOOP from those of other clients.
  *
  * A watch reports only the latest revision of a key, so one report can stand for several changes.
  * It may be dropped only if all of them are the client's own. The client's commands therefore run
@@ -28,7 +28,7 @@ void noloop_used(struct noloop *noloop, uint64_t key, uint64_t before, uint64_t 
                  bool may_be_cached);
 /* Returns whether the report of a revision stands only for changes of the client. */
 bool noloop_is_own(const struct noloop *noloop, uint64_t key, uint64_t revision);
-/* Notes that the client is told of a revision. */
+/* Notes that a revision is reported to the client. */
 void noloop_reported(struct noloop *noloop, uint64_t key, uint64_t revision);
 
 #endif
