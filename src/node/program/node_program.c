@@ -176,12 +176,12 @@ static void program_release(struct node *node, struct node_program *program)
         node_txn_release(node, txn);
 }
 
-/* Discards a run. The copies keep what has been loaded. */
+/* Discards a run. The copies and the listings are kept: a new listing would wait for the locks that
+ * the program holds. */
 static void program_rewind(struct node *node, struct node_program *program)
 {
     node->value_type->abandon(&program->suspension);
     node_copies_rewind(program);
-    node_queries_clear(program);
     program->reply.size = 0;
     program->clock.last_us = 0;
     program->has_read = program->is_time_early = program->is_finished = program->discards = false;
@@ -239,12 +239,17 @@ static void program_commit(struct node *node, struct node_program *program,
 {
     struct op op = node_program_op(program, OP_UPDATE);
     buffer_auto parts = {.max = VALUE_SIZE_MAX};
-    bool writes = false;
+    bool writes = false, fits;
     uint32_t count = 0;
     struct txn_part part;
     struct reader in;
 
-    if (!program_encode(node, program, &parts, &count, &writes)) {
+    fits = program_encode(node, program, &parts, &count, &writes);
+    if (!fits && !program->sends_values) {
+        program->sends_values = true;
+        return;
+    }
+    if (!fits) {
         (void)program_reply(node, program, STATUS_TOO_LARGE);
         return;
     }

@@ -419,7 +419,8 @@ bool node_copy_commit_steps(struct node *node, struct working_copy *copy, struct
         return true;
     return edit_append(steps, &(struct edit_step){.kind = EDIT_CLOCK,
                                                   .number = (int64_t)program->wall_ms}) &&
-           ((copy->now.writes > WRITES_MAX && copy_put_value(node, copy, steps)) ||
+           (((copy->now.writes > WRITES_MAX || program->sends_values) &&
+             copy_put_value(node, copy, steps)) ||
             buffer_append(steps, copy->steps.data, copy->steps.size));
 }
 

@@ -83,6 +83,7 @@ struct node_program {
 
     /* --- the commit */
     bool locks;         /* it does not try a single edit, or a read without locks */
+    bool sends_values;  /* the steps of its writes are too large for a commit */
     bool is_edit;       /* the commit in flight is a single edit */
     uint64_t txn;       /* the transaction that holds locks for it; 0: none */
     instant release_at; /* when those are released if it is still waiting; 0: it is not */

@@ -135,6 +135,34 @@ TEST(test_many_writes_of_one_key_keep_its_value_and_expiry)
     net_delete(net);
 }
 
+TEST(test_overwritten_values_do_not_count_for_the_size_of_a_commit)
+{
+    struct net *net = strong_net(3);
+
+    (void)run(net, 0,
+              "local v = string.rep('x', 10000) for i = 1, 900 do "
+              "redis.call('set', 'k', v .. i) redis.call('hset', 'h', 'f', v .. i) end");
+    assert_string_equal(
+        run(net, 1, "return redis.call('strlen', 'k') + redis.call('hstrlen', 'h', 'f')"),
+        ":20006\r\n");
+    net_delete(net);
+}
+
+TEST(test_programs_that_list_keys_do_not_starve_each_other)
+{
+    struct net *net = strong_net(3);
+    struct op op = script_program("redis.call('decr', 'a') redis.call('keys', 'a*') "
+                                  "return redis.call('incr', 'b')",
+                                  0);
+
+    for (unsigned i = 0; i < 9; i++)
+        (void)net_ask(net, i % 3, &op);
+    net_run(net, 400);
+    assert_idle(net);
+    assert_int_equal(script_number(net, 0, "b"), 9);
+    net_delete(net);
+}
+
 /* With five peers, some have no replica, and fetch the chunks. */
 TEST(test_the_owners_repeat_a_random_choice_in_a_large_value)
 {
