@@ -113,7 +113,8 @@ struct value_ops {
                        struct buffer *reply);
     void (*abandon)(struct value_suspension *suspension);
     /* Returns whether the reply of a program is to list the keys that it has used. The caller then
-     * appends each after the commit. One that does not fit is left out. */
+     * appends each after the commit, except those with expired parts, which a write also removes.
+     * One that does not fit is left out. */
     bool (*wants_used)(struct slice program);
     void (*put_used)(struct buffer *reply, const struct value_used *used);
     /* Returns the size of a value's contents, including its chunks. */

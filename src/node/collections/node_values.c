@@ -62,7 +62,7 @@ void node_values_read(struct node *node, struct node_group *group, const struct 
 
     if (outcome->status != STATUS_OK)
         return;
-    node_reply_values(node, &group->parent->op, outcome->object, &result);
+    node_reply_values(node, &group->parent->op, outcome->object, 0, &result);
     if (result.value_count == 0 || result.values[0].is_tombstone) {
         row.is_gone = true;
         group->hidden_count++;

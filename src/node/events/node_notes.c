@@ -228,8 +228,8 @@ bool node_notes_keys(struct node *node, struct slice ns)
 uint64_t node_notes_floor(struct node *node, struct slice ns)
 {
     return node_space_is_together(node, ns) && node_clock_is_known(node) &&
-                   node_wall_ms(node) > WATCH_SKEW_MS
-               ? crdt_stamp_of(node_wall_ms(node) - WATCH_SKEW_MS)
+                   node_wall_ms(node) > CLOCK_SKEW_MS
+               ? crdt_stamp_of(node_wall_ms(node) - CLOCK_SKEW_MS)
                : 1;
 }
 

@@ -6,10 +6,6 @@
 #include "runtime/node_core.h"
 #include "node_watches.h"
 
-#define WATCH_SKEW_MS                                                                              \
-    2000u /* each of two peers may be up to a second away from the agreed time                     \
-           */
-
 /* --- node_watch.c */
 
 /* Begins to watch for this peer itself, and passes the changes to `receive`. Up to `keys`

@@ -161,7 +161,7 @@ static void watch_look(struct node *node, uint64_t prefix, struct watch_answer *
     now->shown = has_order ? crdt_object_stamp_max(object) : now->fingerprint + next_ms;
     now->is_live =
         crdt_object_winner(object, &index) && object->values[index].kind != CRDT_TOMBSTONE;
-    answer->expires_soon = now->is_live && next_ms <= node_wall_ms(node) + WATCH_SKEW_MS;
+    answer->expires_soon = now->is_live && next_ms <= node_wall_ms(node) + CLOCK_SKEW_MS;
 }
 
 /* The streams that may have shared a read. */

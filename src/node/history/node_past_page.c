@@ -234,7 +234,7 @@ static bool page_show_key(struct node *node, const struct op *op, struct result_
 {
     struct result shown = {0};
 
-    node_reply_values(node, op, item->object, &shown);
+    node_reply_values(node, op, item->object, 0, &shown);
     if (shown.status != STATUS_OK)
         return false;
     item->value = shown.values[0];

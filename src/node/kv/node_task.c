@@ -226,6 +226,20 @@ static bool finish_may_misjudge(struct node *node, const struct node_task *task,
            node_clock_may_misjudge(node, &node->object_c, task->op.consistency);
 }
 
+/* The coordinator of such a read has deleted an expired value. One that has expired only since
+ * then, or only by this peer's clock, may have been renewed, so the client must still see it. */
+static bool finish_is_linearizable_read(const struct node *node, const struct node_task *task)
+{
+    struct op op;
+
+    if (task->kind != TASK_CLIENT || task->op.kind != OP_GET || task->op.at != 0 ||
+        !node_space_is_strong(node, task->op.ns, task->op.key))
+        return false;
+    op = task->op;
+    node_space_complete(node, &op);
+    return op.consistency != CONSISTENCY_ONE;
+}
+
 /* Corrects an outcome for what earlier attempts may have stored. */
 static void finish_weigh_attempts(const struct node_task *task, struct node_outcome *kept)
 {
@@ -287,6 +301,8 @@ void node_request_finish(struct node *node, struct node_task *task,
     kept.context = effects_copy(node->fx, outcome->context);
     kept.session = effects_copy(node->fx, outcome->session);
     reply_silent(task, &kept);
+    if (finish_is_linearizable_read(node, task))
+        kept.age_ms = (node->now - task->started) / 1000u + CLOCK_SKEW_MS;
     node_traced_done(node, &task->op.trace, task->started, &kept);
     if (task->done) {
         task->done(node, task, &kept);

@@ -19,6 +19,7 @@
 #define HOLD_DOUBLINGS_MAX 4u
 #define REWINDS_MAX 2u /* a script that names keys after the time reads new ones in every run */
 #define ATTEMPTS_MAX 100u
+#define COMMIT_MS 2000u /* within which a commit has its locks, or fails */
 
 struct node_program *node_program_new(struct node *node, const struct op *op)
 {
@@ -187,9 +188,19 @@ static void program_rewind(struct node *node, struct node_program *program)
     program->has_read = program->is_time_early = program->is_finished = program->discards = false;
 }
 
+static bool program_writes(const struct node_program *program)
+{
+    void *value;
+
+    for (const struct map_entry *at = NULL; (at = map_next(&program->copies, at, NULL, &value));)
+        if (((struct working_copy *)value)->now.writes > 0)
+            return !program->discards;
+    return false;
+}
+
 /* Encodes a part for each copy in use. Returns false if they do not fit. */
 static bool program_encode(struct node *node, struct node_program *program, struct buffer *parts,
-                           uint32_t *count, bool *writes)
+                           uint32_t *count)
 {
     buffer_auto steps = {.max = VALUE_SIZE_MAX};
     void *value;
@@ -205,7 +216,6 @@ static bool program_encode(struct node *node, struct node_program *program, stru
                                                        buffer_slice(&steps), SLICE_NONE}))
             return false;
         ++*count;
-        *writes |= copy->now.writes > 0 && !program->discards;
     }
     return true;
 }
@@ -228,9 +238,32 @@ static void program_put_revisions(struct node *node, struct node_program *progra
 
         if (commit && copy->now.writes > 0 && !program->discards)
             used.after = program->is_edit ? commit->revision : read_u64(&answer);
-        if (copy->is_used && used.after >= used.before)
+        if (copy->is_used && used.after >= used.before &&
+            node_copy_expiry(node, copy, true) > program->wall_ms)
             node->value_type->put_used(&program->reply, &used);
     }
+}
+
+/* Expiry changes no revision. A run may have seen a key expired that was renewed after it was
+ * loaded, and then needs a validation. It may also have seen a part, such as a hash field, that
+ * others find expired before the commit. That cannot be validated, so it runs again with the lock.
+ */
+static bool program_meets_expiry(struct node *node, struct node_program *program, bool writes)
+{
+    bool is_met = false;
+    void *value;
+
+    for (const struct map_entry *at = NULL; (at = map_next(&program->copies, at, NULL, &value));) {
+        struct working_copy *copy = value;
+        uint64_t part = copy->is_used ? node_copy_expiry(node, copy, true) : UINT64_MAX;
+
+        if (writes && part <= node_wall_ms(node) + COMMIT_MS &&
+            !(copy->is_locked && program->txn != 0))
+            copy->is_outdated = program->locks = true;
+        is_met |= copy->is_used &&
+                  instant_min(part, node_copy_expiry(node, copy, false)) <= program->wall_ms;
+    }
+    return is_met;
 }
 
 /* The read of a single key needs no validation, and its write needs no transaction. */
@@ -239,21 +272,19 @@ static void program_commit(struct node *node, struct node_program *program,
 {
     struct op op = node_program_op(program, OP_UPDATE);
     buffer_auto parts = {.max = VALUE_SIZE_MAX};
-    bool writes = false, fits;
+    bool writes = program_writes(program),
+         meets_expiry = program_meets_expiry(node, program, writes);
     uint32_t count = 0;
     struct txn_part part;
     struct reader in;
 
-    fits = program_encode(node, program, &parts, &count, &writes);
-    if (!fits && !program->sends_values) {
+    if (!program_encode(node, program, &parts, &count)) {
+        if (program->sends_values)
+            (void)program_reply(node, program, STATUS_TOO_LARGE);
         program->sends_values = true;
         return;
     }
-    if (!fits) {
-        (void)program_reply(node, program, STATUS_TOO_LARGE);
-        return;
-    }
-    if (count == 0 || (count == 1 && !writes && !program->locks)) {
+    if (count == 0 || (count == 1 && !writes && !program->locks && !meets_expiry)) {
         program_put_revisions(node, program, NULL);
         program_succeed(node, program);
         return;
@@ -370,7 +401,8 @@ static bool program_run(struct node *node, struct node_program *program)
     if (program->stepped != node->now)
         program->suspension.work = 0;
     program->stepped = node->now;
-    program->wall_ms = program->has_read ? program->wall_ms : node_wall_ms(node);
+    if (!program->has_read && !program->is_paused)
+        program->wall_ms = node_wall_ms(node);
     program->clock.wall_us = date_clock_next(&node->script_clock);
     program->suspension.is_void = false;
     call = node_value_call(node, program->wall_ms);
@@ -380,6 +412,7 @@ static bool program_run(struct node *node, struct node_program *program)
     status = node->value_type->run(&call, &keys, &program->reply);
     if (program->clock.last_us > node->script_clock.last_us)
         node->script_clock.last_us = program->clock.last_us;
+    program->is_paused = status == STATUS_INCOMPLETE;
     program->is_finished = status == STATUS_OK || status == STATUS_NOT_MODIFIED;
     program->discards = status == STATUS_NOT_MODIFIED;
     if (status == STATUS_MISSING)
@@ -389,7 +422,7 @@ static bool program_run(struct node *node, struct node_program *program)
     /* A value that was loaded later may contain a later time than the script has seen. */
     else if (program->is_finished && program->is_time_early && program->rewinds++ < REWINDS_MAX)
         program_rewind(node, program);
-    return status != STATUS_INCOMPLETE;
+    return !program->is_paused;
 }
 
 /* Takes a program as far as it can go in this step. */

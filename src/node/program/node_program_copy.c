@@ -396,6 +396,19 @@ static bool copy_put_value(struct node *node, struct working_copy *copy, struct 
     return edit_append(steps, &(struct edit_step){.kind = EDIT_IMPORT, .text = writer_done(&out)});
 }
 
+uint64_t node_copy_expiry(struct node *node, const struct working_copy *copy, bool of_part)
+{
+    struct crdt_object *object = &node->object_b;
+    uint64_t expiry;
+
+    copy_decode(copy->base, object);
+    if (crdt_object_is_dead(object, 0))
+        return UINT64_MAX;
+    expiry = of_part ? node->value_type->next_expiry(node_value_body(node, object))
+                     : object->values[0].expires;
+    return expiry != 0 ? expiry : UINT64_MAX;
+}
+
 /* The expiry of a key does not change its revision at once, so its existence is checked too. */
 bool node_copy_commit_steps(struct node *node, struct working_copy *copy, struct buffer *steps)
 {
@@ -437,7 +450,7 @@ void node_copies_rewind(struct node_program *program)
         copy_set(copy, copy_base_state(copy));
         chunks_free(copy, &copy->chunks);
         copy->swept_size = 0;
-        copy->is_used &= program->txn != 0;
+        copy->is_locked = copy->is_used &= program->txn != 0;
     }
 }
 

@@ -35,6 +35,7 @@ struct working_copy {
     struct map chunks;              /* name -> struct blob; NULL data while it is being read */
     size_t chunks_size, swept_size; /* bytes: now, and after the last sweep */
     bool is_used;                   /* this run has read it, or its lock is held */
+    bool is_locked;                 /* its lock was taken before this run */
     bool is_outdated;               /* a chunk of `base` no longer exists */
     struct list in_queue;           /* in `wanted`, or in `touched` */
 };
@@ -76,6 +77,7 @@ struct node_program {
     uint64_t chunk_count; /* names its new chunks */
     size_t size, counted; /* bytes of its copies and answers; its share of node_programs.size */
     instant stepped;      /* when its time slice began */
+    bool is_paused;       /* that slice is over, and `wall_ms` stands still until it continues */
     bool has_read;        /* it has used a key, so `wall_ms` is fixed */
     bool is_time_early;   /* a key was loaded after the program had read the clock */
     bool is_finished;     /* the reply is complete, and the commit is next */
@@ -120,6 +122,9 @@ bool node_copy_loaded(struct node *node, const struct program_request *request,
                       const struct result *result);
 /* Takes the answers to the steps of node_copy_commit_steps, whose condition was false. */
 void node_copy_refresh(struct node *node, struct working_copy *copy, struct slice answers);
+/* Returns when the value that was loaded expires, or with `of_part` the first of its parts does.
+ * UINT64_MAX: never. */
+uint64_t node_copy_expiry(struct node *node, const struct working_copy *copy, bool of_part);
 /* Appends the steps that validate a working copy, and then repeat its writes unless the program
  * discards them. Returns false if they do not fit. */
 bool node_copy_commit_steps(struct node *node, struct working_copy *copy, struct buffer *steps);

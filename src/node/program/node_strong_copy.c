@@ -282,15 +282,18 @@ static uint64_t direct_revision(const struct direct_value *value)
 
 void node_direct_put_used(const struct direct *direct, struct buffer *reply)
 {
+    const struct value_ops *type = direct->node->value_type;
     void *value;
 
     for (const struct map_entry *at = NULL; (at = map_next(&direct->keys, at, NULL, &value));) {
         const struct direct_key *key = value;
+        uint64_t expiry = key->first.exists && key->first.value.kind == type->kind
+                              ? type->next_expiry(key->first.value.body)
+                              : 0;
 
-        if (key->is_loaded)
-            direct->node->value_type->put_used(
-                reply, &(struct value_used){key->name, direct_revision(&key->first),
-                                            direct_revision(&key->now)});
+        if (key->is_loaded && (expiry == 0 || expiry > node_wall_ms(direct->node)))
+            type->put_used(reply, &(struct value_used){key->name, direct_revision(&key->first),
+                                                       direct_revision(&key->now)});
     }
 }
 

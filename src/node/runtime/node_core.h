@@ -103,6 +103,7 @@ const struct crdt_object *node_seen(struct node *node, const struct op *op,
 uint64_t node_clock_take(struct node *node, uint64_t wall_ms);
 /* Returns the time `ms` milliseconds ago, or 0 if that was before 1970. */
 uint64_t node_wall_ago(const struct node *node, uint64_t ms);
+#define CLOCK_SKEW_MS 2000u /* each of two peers may be a second away from the agreed time */
 /* Tells what time it is here, and by most clocks. */
 void node_clock_tell(const struct node *node, struct message_ack *ack);
 /* An answer to a PING of ours. */
@@ -526,7 +527,7 @@ void node_relay_message(struct node *node, uint64_t peer, const struct message *
 /* Converts a stored value to the form that clients see. */
 void node_value_show(const struct crdt_value *value, struct result_value *shown);
 /* Adds the values of an encoded object, winner first, and the context that covers them. */
-void node_reply_values(struct node *node, const struct op *op, struct slice bytes,
+void node_reply_values(struct node *node, const struct op *op, struct slice bytes, uint64_t age_ms,
                        struct result *result);
 /* Returns the request's own session token, or an empty slice if it has no valid one. */
 struct slice node_session_same(struct node *node, const struct op *op);

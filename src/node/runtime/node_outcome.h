@@ -16,6 +16,7 @@ struct node_outcome {
     bool is_created;
     bool is_unchanged; /* an update of a HyperLogLog has raised no register */
     uint64_t held;     /* the number of a transaction that keeps its locks */
+    uint64_t age_ms;   /* a read shows the values that had not expired so long ago */
     bool is_repeat;    /* an earlier attempt of an eventual write may have been applied */
     bool is_final;     /* the outcome is unknown, and no retry can learn it */
     uint64_t etag, expires;

@@ -130,7 +130,7 @@ static uint64_t reply_time(struct node *node, const struct op *op, const struct 
 }
 
 /* Lists what a client may see, winner first, and the context that covers exactly that. */
-void node_reply_values(struct node *node, const struct op *op, struct slice bytes,
+void node_reply_values(struct node *node, const struct op *op, struct slice bytes, uint64_t age_ms,
                        struct result *result)
 {
     struct crdt_object *object = &node->object_c;
@@ -138,6 +138,7 @@ void node_reply_values(struct node *node, const struct op *op, struct slice byte
     bool has_siblings = op_is_kv(op) && op->kv.has_siblings;
     SCRATCH uint16_t order[OBJECT_VALUES_MAX];
     uint16_t count;
+    uint64_t time;
     struct result_value *values;
     SCRATCH uint8_t room[CONTEXT_SIZE_MAX];
     struct writer out;
@@ -147,7 +148,8 @@ void node_reply_values(struct node *node, const struct op *op, struct slice byte
         return;
     }
     node_space_resolve(node, op, object);
-    count = crdt_object_expire(object, reply_time(node, op, object, result->status));
+    time = reply_time(node, op, object, result->status);
+    count = crdt_object_expire(object, time > age_ms ? time - age_ms : 0);
     if (count > 0)
         node_trace(node, TRACE_VALUE_EXPIRED, count, 0, 0);
     node_update_show(object, result);
@@ -218,7 +220,7 @@ struct result *node_reply_client(struct node *node, const struct op *op, ticket 
     if ((op->kind == OP_GET && outcome->status == STATUS_OK) ||
         (op->kind == OP_UPDATE && op->kv.returns_value && outcome->status == STATUS_OK) ||
         outcome->status == STATUS_PRECONDITION) {
-        node_reply_values(node, op, outcome->object, result);
+        node_reply_values(node, op, outcome->object, outcome->age_ms, result);
         if (outcome->status == STATUS_PRECONDITION)
             result->status = STATUS_PRECONDITION;
     }

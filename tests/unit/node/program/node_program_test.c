@@ -3,6 +3,7 @@
 #include "program/node_program_impl.h"
 
 #define MANY(command) "for i = 1, 3000 do redis.call(" command ") end "
+#define HAS_FIELD "return redis.call('hexists', 'h', 'f')"
 
 static const char *run(struct net *net, unsigned peer, const char *source)
 {
@@ -86,6 +87,56 @@ TEST(test_a_key_that_expires_while_it_is_locked_ends_the_conflict)
         assert_int_equal(net->kept.status, STATUS_OK);
     }
     net_delete(net);
+}
+
+/* The reader's peer stalls at every moment of a read, for longer than the key's TTL. */
+TEST(test_a_key_that_is_renewed_is_never_read_as_expired)
+{
+    for (unsigned i = 0; i < 16; i++) {
+        struct net *net = strong_net(3);
+        struct op renew = strong_op(OP_PUT, "1");
+        struct op read =
+            i % 2 ? strong_op(OP_GET, NULL) : script_program("return redis.call('exists', 'k')", 0);
+
+        renew.kv.ttl_ms = 600;
+        assert_int_equal(net_do(net, 0, &renew)->status, STATUS_OK);
+        net->kept = (struct net_reply){.status = STATUS_INCOMPLETE};
+        net->kept.ticket = net_ask(net, 2, &read);
+        net_run(net, i / 2);
+        net->peers[2].sleeps_until = net->now + INSTANT_MS(900);
+        for (unsigned k = 0; k < 12; k++) {
+            (void)net_ask(net, k % 2, &renew);
+            net_run(net, 100);
+        }
+        assert_int_equal(net->kept.status, STATUS_OK);
+        if (i % 2 == 0)
+            assert_string_equal(script_result(&net->kept), ":1\r\n");
+        net_delete(net);
+    }
+}
+
+TEST(test_a_program_does_not_revive_a_field_that_was_seen_expired)
+{
+    for (unsigned ms = 0; ms < 10; ms++) {
+        struct net *net = strong_net(3);
+        struct op renew;
+        bool was_seen;
+
+        (void)run(net, 0,
+                  "redis.call('hset', 'h', 'f', 1, 'g', 1) "
+                  "redis.call('hpexpire', 'h', 100, 'fields', 1, 'f')");
+        renew = script_program("redis.call('hget', 'h', 'f') for i = 1, 3000000 do end "
+                               "return redis.call('hpersist', 'h', 'fields', 1, 'f')",
+                               0);
+        (void)net_ask(net, 2, &renew);
+        net_run(net, ms);
+        net->peers[2].sleeps_until = net->now + INSTANT_MS(400);
+        net_run(net, 150);
+        was_seen = strcmp(run(net, 0, HAS_FIELD), ":1\r\n") == 0;
+        net_run(net, 1000);
+        assert_string_equal(run(net, 0, HAS_FIELD), was_seen ? ":1\r\n" : ":0\r\n");
+        net_delete(net);
+    }
 }
 
 TEST(test_J8_a_listing_after_a_script_finds_its_keys)
