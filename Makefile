@@ -173,7 +173,7 @@ CLI_SOURCES := $(wildcard src/cli/*.c src/cli/*/*.c)
 UNIT_ROOMS := $(ROOMS) $(if $(HOST_SOURCES),host) $(if $(CLI_SOURCES),cli)
 test_programs = $(patsubst tests/%.c,$(BUILD)/$(FLAVOR)/test/%,$(wildcard $(1)))
 # The models of strong keys run none of the product's code, so they need no sanitizers, and BRIEF skips them.
-MODELS := strong_register snapshot log
+MODELS := strong_register snapshot log change_log
 LAWS := $(filter-out $(MODELS:%=$(BUILD)/$(FLAVOR)/test/laws/%_test),$(call test_programs,tests/laws/*_test.c)) \
 	$(if $(BRIEF),,$(MODELS:%=$(BUILD)/release/test/laws/%_test))
 SIM_SOURCES := $(wildcard tests/sim/*.c)
