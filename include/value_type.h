@@ -76,13 +76,13 @@ struct value_keys {
     void *context;
 };
 
-/* A `body` is that of a value of this `kind`, or empty. */
 /* The revisions of a key before and after a program. They are 0 if it was never written. */
 struct value_used {
     struct slice name;
     uint64_t before, after;
 };
 
+/* A `body` is that of a value of this `kind`, or empty. */
 struct value_ops {
     uint8_t kind; /* enum crdt_kind. The commands also work on plain values (CRDT_VALUE). */
 

@@ -23,7 +23,7 @@ static struct edge_conn *conn;
 static struct block {
     struct block *next;
     max_align_t bytes[];
-} * blocks;
+} *blocks;
 
 static void *owner_allocate(void *context, size_t size)
 {
@@ -84,10 +84,24 @@ static void owner_undo(void *target)
     *(struct crdt_object *)target = marked;
 }
 
+/* A listing has no keys, and a channel no subscribers. */
+static enum status owner_ask(void *target, const struct value_query *query, struct slice *answer)
+{
+    (void)target;
+    *answer = slice_of("\0\0\0\0", query->kind == QUERY_NAMES ? 5 : 4);
+    return STATUS_OK;
+}
+
 /* Runs a program as the sequencer would. */
 static enum status owner_run(struct slice program, struct buffer *reply)
 {
-    const struct value_keys keys = {owner_apply, owner_expect, owner_mark, owner_undo, &object};
+    const struct value_keys keys = {.ns = slice_text("default"),
+                                    .apply = owner_apply,
+                                    .expect = owner_expect,
+                                    .mark = owner_mark,
+                                    .undo = owner_undo,
+                                    .ask = owner_ask,
+                                    .context = &object};
     struct value_call call = shared;
     struct program_record record;
     enum status status;
@@ -110,9 +124,11 @@ static void owner_answer(const struct op *op, uint32_t slot)
     struct buffer answers;
 
     buffer_init(&answers, 1u << 20);
-    if (op_is_update(op, UPDATE_PROGRAM)) {
-        result.status = owner_run(op->kv.body, &answers);
+    if (op_is_update(op, UPDATE_PROGRAM) || op->kind == OP_PROGRAM) {
+        result.status =
+            owner_run(op->kind == OP_PROGRAM ? op->program.text : op->kv.body, &answers);
         ensure(result.status != STATUS_BAD);
+        result.status = result.status == STATUS_NOT_MODIFIED ? STATUS_OK : result.status;
     } else if (op_is_update(op, UPDATE_EDIT) && !op->kv.is_multi_row && !op->wait_ms) {
         if (is_functions) /* the write expects the revision that it has read, which is 0 */
             crdt_object_clear(&functions);
