@@ -35,13 +35,11 @@ interop: $(INTEROP_TESTS) $(PROMETHEUS) $(CONSUL_TEMPLATE) all ## Prometheus, co
 
 # Python packages come from PyPI, into a virtual environment for each folder.
 $(BUILD)/interop/%/done: tests/interop/%/requirements.txt
-	@.ci/deps python3-venv
 	@echo "  PIP   $(@D)"
 	@python3 -m venv $(@D) && $(@D)/bin/pip install -q --disable-pip-version-check -r $< && touch $@
 
 .PHONY: interop-python
 interop-python: $(BUILD)/gossamerd $(BUILD)/interop/python/done ## pandas and Spark with real peers
-	@.ci/deps openjdk-17-jre-headless
 	@BUILD=$(BUILD) PYTHONPATH=$(abspath src/client/python):$(abspath tests/ui) PYTHONDONTWRITEBYTECODE=1 \
 		$(BUILD)/interop/python/bin/python tests/interop/python/dataframes.py
 
@@ -49,7 +47,7 @@ interop-python: $(BUILD)/gossamerd $(BUILD)/interop/python/done ## pandas and Sp
 interop-s3: $(BUILD)/gossamerd $(BUILD)/interop/s3/done ## S3 programs and libraries with real peers; MC=the path of MinIO's client
 	@.ci/deps rclone restic s3cmd jq $(call unless_installed,npm,npm)
 	@npm install --silent --no-save --prefix $(BUILD)/interop/s3 \
-		$(addprefix @aws-sdk/,client-s3@3.1200.0 lib-storage@3.1193.0 s3-request-presigner@3.1184.0)
+		$(addprefix @aws-sdk/,client-s3@3.1203.0 lib-storage@3.1203.0 s3-request-presigner@3.1203.0)
 	@BUILD=$(BUILD) PYTHONPATH=tests/clients $(BUILD)/interop/s3/bin/python -B tests/interop/s3/tools.py
 
 .PHONY: interop-acme

@@ -106,7 +106,7 @@ def is_near(left: object, right: object, part: float, least: float) -> bool:
 def kinds_match(left: object, right: object) -> bool:
     """A number is no text, OK as a status no OK as a value; the classes of protocol 3 count too."""
     if isinstance(left, list) and isinstance(right, list) and len(left) == len(right):
-        return type(left) is type(right) and all(map(kinds_match, left, right))
+        return type(left) is type(right) and all(map(kinds_match, left, right, strict=True))
     return type(left) is type(right)
 
 

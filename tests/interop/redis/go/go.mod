@@ -1,11 +1,11 @@
 module interop
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/gomodule/redigo v1.9.3
 	github.com/hibiken/asynq v0.26.0
-	github.com/kvtools/redis v1.2.1
+	github.com/kvtools/redis v1.3.1
 	github.com/kvtools/valkeyrie v1.0.0
 	github.com/redis/go-redis/v9 v9.24.1
 	github.com/redis/rueidis v1.0.80
