@@ -1,8 +1,8 @@
 # Gossamer's one Makefile. `make help` lists the targets.
 #
 #   BUILD=dir    where everything built goes (build)         ROOMS="base wire ..."  rooms in libcore.a
-#   CC=gcc       compiler of the release build               ASAN_CC=clang          of the other one
-#   CC=aarch64-linux-gnu-gcc  cross-compiles (docs/how-to/install.md#cross-compile-for-arm64)
+#   CC=gcc       compiler of the release build               ASAN_CC=clang-22       of the other one
+#   CC and PKG_CONFIG of another architecture cross-compile (docs/how-to/install.md#cross-compile-for-arm64)
 #   SAN=1|0      tests with sanitizers, or on the release build
 #   BRIEF=1      the shorter form of a test step, as in `make check`; implies SAN=0 (docs/internals/testing.md)
 #   DEBUG=-g     describes variables to a debugger in the build with sanitizers
@@ -25,7 +25,7 @@
 
 BUILD ?= build
 SAN ?= $(if $(BRIEF),0,1)
-ASAN_CC ?= clang
+ASAN_CC ?= clang-22
 PREFIX ?= /usr/local
 VERSION := 0.3.0
 JOBS ?= $(shell nproc)
@@ -78,7 +78,7 @@ STATIC_VERSIONS := $(call pkg_config,--modversion lua5.1 sqlite3 rocksdb)
 # output. With WERROR, only the files that had any are compiled again, so none is hidden by an earlier `make`.
 WARNINGS := -Wall -Wextra -Wconversion -Wshadow -Wvla -Wformat=2 $(WERROR) -Werror=format-security
 SAVE_WARNINGS = 2>$@.new; status=$$?; cat $@.new >&2; mv $@.new $@.warnings; exit $$status
-COMMON := -std=c11 -D_GNU_SOURCE -DGOSSAMER_VERSION='"$(VERSION)"' -Iinclude -Iproto $(INCLUDES) -MMD -MP -g
+COMMON := -std=c23 -D_GNU_SOURCE -DGOSSAMER_VERSION='"$(VERSION)"' -Iinclude -Iproto $(INCLUDES) -MMD -MP -g
 CC_release = $(CC)
 CC_lto = $(CC)
 CC_trial = $(CC)
@@ -93,10 +93,7 @@ UNIT_release := -O0 -U_FORTIFY_SOURCE
 # Tests are many programs, and lld links one in a third of the time. make keeps the other cores busy.
 LLD := $(if $(shell $(CC) -fuse-ld=lld -Wl,--version 2>/dev/null),-fuse-ld=lld -Xlinker --threads=1 -Xlinker -O0)
 LINK_asan := -Wl,--as-needed -fsanitize=address,undefined
-# tests/lib/sanitizer.c replaces these functions of ASan, in clang 14 only.
-ASAN_WRAPPED = $(if $(filter 14.%,$(shell $(ASAN_CC) -dumpversion)), \
-	_ZN6__asan29FlushUnneededASanShadowMemoryEmm _ZN11__sanitizer16internal_memmoveEPvPKvm)
-ASAN_LINK = $(LLD) $(foreach f,$(ASAN_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f))
+ASAN_LINK = $(LLD)
 is_sanitized = $(findstring -fsanitize=,$(FLAGS_$(1)))
 # The functions of base are small and everywhere, so gcc optimises the programs across files. `make LTO=`
 # makes them of the ordinary objects, for quick links.
@@ -152,12 +149,14 @@ LIBS_test := -lcmocka -lm
 # ---------------------------------------------------------------- packages
 DEPS_BUILD := gcc libc6-dev binutils make pkgconf bash mawk procps curl \
 	$(sort $(foreach l,$(LIBRARIES),$(word 2,$(subst =, ,$(l)))))
-DEPS_TEST := $(if $(BRIEF),,clang llvm libclang-rt-dev) lld patch libcmocka-dev python3 jq iproute2 shellcheck \
-	python3-venv mypy bind9-dnsutils nghttp2-client redis-tools util-linux xdg-utils zsh fish chromium docker-compose
+DEPS_TEST := $(if $(BRIEF),,clang-22 llvm-22 lld-22 libclang-rt-22-dev) lld patch libcmocka-dev jq iproute2 \
+	shellcheck bind9-dnsutils nghttp2-client redis-tools util-linux xdg-utils zsh fish chromium docker-compose
 # Debian's packages of these programs conflict with their makers' own, so any installed version is accepted.
 unless_installed = $(if $(shell command -v $(1)),,$(2))
 DEPS_PROGRAMS = $(call unless_installed,npm,npm) $(call unless_installed,kubectl,kubernetes-client)
 TOOLS := $(BUILD)/tools
+# For scripts that import a package of tests/requirements.txt.
+PYTHON := $(TOOLS)/bin/python -B
 CLANG_FORMAT := CLANG_FORMAT=$(abspath $(TOOLS))/bin/clang-format
 TEST_TOOLS := $(TOOLS)/installed $(TOOLS)/bin/promtool
 

@@ -76,7 +76,7 @@ static inline void list_take_all(struct list *into, struct list *from)
 }
 
 /* list_entry gives the struct that holds `link` as its field `member`. */
-#define list_entry(link, type, member) ((type *)(void *)((char *)(link)-offsetof(type, member)))
+#define list_entry(link, type, member) ((type *)(void *)((char *)(link) - offsetof(type, member)))
 
 /* Returns the item that a link is part of, or NULL for the head. */
 static inline void *list_item(const struct list *head, struct list *link, size_t offset)

@@ -25,8 +25,8 @@
 typedef uint64_t instant;
 /* Nothing is due. Compare and combine instants with the functions below only. */
 #define INSTANT_NEVER UINT64_MAX
-#define INSTANT_MS(ms) ((uint64_t)(ms)*1000u)
-#define INSTANT_S(s) ((uint64_t)(s)*1000000u)
+#define INSTANT_MS(ms) ((uint64_t)(ms) * 1000u)
+#define INSTANT_S(s) ((uint64_t)(s) * 1000000u)
 
 /* instant_min returns the earlier of two instants; INSTANT_NEVER is later than any other. */
 static inline instant instant_min(instant a, instant b)

@@ -6,10 +6,11 @@
 FROM debian:12-slim AS build
 WORKDIR /src
 COPY . .
+# Debian 12 has no GCC 16.
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends make \
+    && apt-get install -y --no-install-recommends make clang-22 \
     && make deps-build \
-    && make tar \
+    && make CC=clang-22 tar \
     && mv build/tar/gossamer-* /gossamer
 
 FROM debian:12-slim

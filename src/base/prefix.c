@@ -36,7 +36,7 @@ uint64_t prefix_of(const struct prefix_cut *cut, uint64_t hash, unsigned class)
 
     ensure(class < PREFIX_CLASSES && (class == 0 || prefix_has_classes(cut)));
     if (class > 0)
-        return (mark | (uint64_t) class << CLASS_SHIFT | hash >> (64 - CLASS_SHIFT)) & KEPT;
+        return (mark | (uint64_t)class << CLASS_SHIFT | hash >> (64 - CLASS_SHIFT)) & KEPT;
     return (prefix_mark(hash) == 0 ? hash : mark | (hash & (((uint64_t)1 << CLASS_SHIFT) - 1))) &
            KEPT;
 }
@@ -139,7 +139,7 @@ void prefix_range(const struct prefix_cut *cut, uint32_t partition, uint64_t *fi
     *first = rest < 64 ? at << rest : 0;
     *last = *first | (rest < 64 ? ((uint64_t)1 << rest) - 1 : UINT64_MAX);
     if (class > 0) {
-        *first |= (uint64_t)MARK << MARK_SHIFT | (uint64_t) class << CLASS_SHIFT;
+        *first |= (uint64_t)MARK << MARK_SHIFT | (uint64_t)class << CLASS_SHIFT;
         *last |= *first;
     } else if (prefix_class(cut, *last) >
                0) { /* the other classes lie behind the last of class 0 */

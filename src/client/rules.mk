@@ -2,7 +2,7 @@
 CLIENT := $(BUILD)/client
 CLIENT_C := $(patsubst src/client/c/%.c,%,$(wildcard src/client/c/*.c))
 CLIENT_PROGRAMS := $(patsubst %.c,$(CLIENT)/%,$(notdir $(wildcard src/client/c/examples/*.c tests/clients/*.c)))
-CLIENT_FLAGS = -std=c11 -D_GNU_SOURCE $(WARNINGS) -O2 -fPIC -g -MMD -MP -Isrc/client/c
+CLIENT_FLAGS = -std=c23 -D_GNU_SOURCE $(WARNINGS) -O2 -fPIC -g -MMD -MP -Isrc/client/c
 CLIENT_LIBS := -lcurl -ljansson
 
 $(CLIENT)/%.o: src/client/c/%.c

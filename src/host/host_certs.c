@@ -205,7 +205,7 @@ static void certs_on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
 
 static void certs_count(void *context, const struct cert_view *view)
 {
-    metric_add(context, METRIC_CERTIFICATES_VALID + view->state, 1);
+    metric_add(context, METRIC_CERTIFICATES_VALID + (unsigned)view->state, 1);
     metric_add(context, METRIC_CERTIFICATES_FAILING, view->failures > 0);
 }
 

@@ -187,10 +187,13 @@ static bool boot_may_read(struct node *node)
 }
 
 #define BOOT_WALK(of, visit, rows)                                                                 \
-    {                                                                                              \
-        .family = (of), .rows_max = (rows), .bytes_max = 4u << 20, .row = (visit),                 \
-        .end = boot_walked, .may_read = boot_may_read, .pause = node_walk_at_once                  \
-    }
+    {.family = (of),                                                                               \
+     .rows_max = (rows),                                                                           \
+     .bytes_max = 4u << 20,                                                                        \
+     .row = (visit),                                                                               \
+     .end = boot_walked,                                                                           \
+     .may_read = boot_may_read,                                                                    \
+     .pause = node_walk_at_once}
 
 static void boot_read(struct node *node, enum boot_part part)
 {

@@ -397,11 +397,11 @@ static void load_option(struct load_options *options, int option, const char *te
 {
     int ports[LOAD_TARGETS_MAX];
     uint32_t number = text ? (uint32_t)strtoul(text, NULL, 10) : 0;
-    uint32_t *const numbers[128] = {
-        ['k'] = &options->keys,        ['c'] = &options->connections, ['t'] = &options->seconds,
-        ['n'] = &options->count,       ['w'] = &options->warm_ms,     ['R'] = &options->round,
-        ['u'] = &options->percent_put, ['a'] = &options->rate,        ['h'] = &options->within_ms,
-        ['f'] = &options->first};
+    uint32_t *const numbers[128] = {['k'] = &options->keys,        ['c'] = &options->connections,
+                                    ['t'] = &options->seconds,     ['n'] = &options->count,
+                                    ['w'] = &options->warm_ms,     ['R'] = &options->round,
+                                    ['u'] = &options->percent_put, ['a'] = &options->rate,
+                                    ['h'] = &options->within_ms,   ['f'] = &options->first};
     bool *const flags[128] = {['K'] = &options->has_own_key,
                               ['m'] = &options->has_metrics,
                               ['x'] = &options->is_random,

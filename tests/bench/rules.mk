@@ -13,7 +13,7 @@ $(BUILD)/bench/large_floor: $(call objects,release,tests/bench/large_floor.c)
 	$(call link_release,-lcrypto -lxxhash)
 
 .PHONY: bench bench-balance bench-elastic bench-sync bench-membership
-bench: $(BUILD)/gossamerd $(BENCH_PROGRAMS) ## GET and PUT against floor, etcd, nginx, haproxy; idle peers; overload
+bench: $(BUILD)/gossamerd $(BENCH_PROGRAMS) $(TOOLS)/installed ## GET and PUT against floor, etcd, nginx, haproxy; idle peers; overload
 	@BUILD=$(BUILD) tests/bench/bench
 
 bench-balance: $(BUILD)/gossamerd $(BUILD)/bench/load ## one of five peers slow or killed, and overload
@@ -24,9 +24,9 @@ PROVIDES += bench-slow-clients bench-study
 bench-slow-clients: $(BUILD)/gossamerd $(BUILD)/bench/load ## what others notice of 5,000 clients that are slow on purpose
 	@tests/bench/slow_clients.py $(BUILD)
 
-bench-study: $(BUILD)/gossamerd $(BUILD)/bench/load ## 1 to 6 peers of equal CPU share beside nginx, applications and PostgreSQL
-	@.ci/deps nginx postgresql python3-psycopg2
-	@/usr/bin/python3 tests/bench/study.py $(BUILD)
+bench-study: $(BUILD)/gossamerd $(BUILD)/bench/load $(TOOLS)/installed ## 1 to 6 peers of equal CPU share beside nginx, applications and PostgreSQL
+	@.ci/deps nginx postgresql
+	@$(PYTHON) tests/bench/study.py $(BUILD)
 
 bench-elastic: $(BUILD)/gossamerd ## what moving data costs clients: 3 peers to 6 to 3 under load
 	@tests/bench/elastic.py $(BUILD)
@@ -53,7 +53,7 @@ bench-replicated: $(BUILD)/gossamerd $(BUILD)/gossamer $(BUILD)/bench/load ## co
 $(BUILD)/bench/slow_sync.so: tests/bench/queues/slow_sync.c
 	@mkdir -p $(@D)
 	@echo "  CC    $@"
-	@$(CC) -std=c11 -D_GNU_SOURCE $(WARNINGS) -O1 -fPIC -shared $< -o $@ $(SAVE_WARNINGS)
+	@$(CC) -std=c23 -D_GNU_SOURCE $(WARNINGS) -O1 -fPIC -shared $< -o $@ $(SAVE_WARNINGS)
 
 # The client libraries are those of `make interop-redis`.
 REDIS_ROOM ?= $(BUILD)/interop/redis
@@ -89,9 +89,9 @@ bench-history: $(BUILD)/gossamerd $(BUILD)/bench/load ## overwrites with and wit
 
 PROVIDES += bench-sql
 .PHONY: bench-sql
-bench-sql: $(BUILD)/gossamerd $(BUILD)/bench/load ## SQL queries at three peers, compared with PostgreSQL
-	@.ci/deps postgresql python3-psycopg2
-	@/usr/bin/python3 tests/bench/sql.py $(BUILD)
+bench-sql: $(BUILD)/gossamerd $(BUILD)/bench/load $(TOOLS)/installed ## SQL queries at three peers, compared with PostgreSQL
+	@.ci/deps postgresql
+	@$(PYTHON) tests/bench/sql.py $(BUILD)
 
 PROVIDES += bench-files
 .PHONY: bench-files
@@ -112,9 +112,9 @@ bench-services: $(BUILD)/gossamerd $(BENCH_PROGRAMS) ## slow, many and replaced 
 
 PROVIDES += bench-applications
 .PHONY: bench-applications
-bench-applications: $(BUILD)/gossamerd $(BUILD)/bench/load ## applications with a master and replicas: behind a peer, nginx, haproxy
-	@.ci/deps nginx haproxy postgresql python3-psycopg2
-	@/usr/bin/python3 tests/bench/applications.py $(BUILD)
+bench-applications: $(BUILD)/gossamerd $(BUILD)/bench/load $(TOOLS)/installed ## applications with a master and replicas: behind a peer, nginx, haproxy
+	@.ci/deps nginx haproxy postgresql
+	@$(PYTHON) tests/bench/applications.py $(BUILD)
 
 $(BUILD)/bench/overlay: $(call objects,release,$(wildcard tests/bench/overlay*.c)) $(BUILD)/release/libcore.a
 	$(call link_release,$(LIBS_core))

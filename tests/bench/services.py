@@ -257,7 +257,7 @@ class Clients:
                     time.sleep(0.05)
             self.counts["upgrade"] += 1
 
-    def __enter__(self) -> "Clients":
+    def __enter__(self) -> Clients:
         for thread in self.threads:
             thread.start()
         return self

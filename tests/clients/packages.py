@@ -13,7 +13,7 @@ from pathlib import Path
 from daemons import BUILD, daemon
 
 HERE = Path(__file__).resolve().parent
-PYTHON = "/usr/bin/python3"  # Debian's interpreter, which has pip, build and hatchling
+TOOLS = Path(sys.prefix)  # it has pip, build, hatchling, mypy and tsc
 work = Path(tempfile.mkdtemp())
 checkout = work / "checkout"
 environment = os.environ | {"npm_config_cache": str(work / "npm"), "npm_config_offline": "true"}
@@ -40,21 +40,20 @@ def make_checkout() -> str:
 
 def python(arguments: list[str], version: str) -> None:
     source = checkout / "src/client/python"
-    run(PYTHON, "-m", "build", "--no-isolation", "--skip-dependency-check", "--outdir", work,
-        source)
+    run(sys.executable, "-m", "build", "--no-isolation", "--outdir", work, source)
     sources = [str(source), f"{work}/gossamer_client-{version}-py3-none-any.whl",
                f"{work}/gossamer_client-{version}.tar.gz",
                f"git+file://{checkout}#subdirectory=src/client/python"]
     program = shutil.copy(HERE / "installed.py", work)
     for number, origin in enumerate(sources):
         venv = work / f"venv{number}"
-        run(PYTHON, "-m", "venv", "--without-pip", "--system-site-packages", venv)
-        run(venv / "bin/python", "-m", "pip", "install", "--no-index", "--no-build-isolation",
-            origin)
+        run(sys.executable, "-m", "venv", "--without-pip", venv)
+        run(sys.executable, "-m", "pip", "install", "--no-index", "--no-build-isolation",
+            "--prefix", venv, origin)
         assert list(venv.glob("lib/*/site-packages/gossamer/py.typed")), origin
         assert list(venv.glob("lib/*/site-packages/gossamer_spark.py")), origin
         run(venv / "bin/python", program, *arguments)
-    run("/usr/bin/mypy", "--strict", "--python-executable", venv / "bin/python", program)
+    run(TOOLS / "bin/mypy", "--strict", "--python-executable", venv / "bin/python", program)
 
 
 def javascript(arguments: list[str], version: str) -> None:
@@ -68,8 +67,8 @@ def javascript(arguments: list[str], version: str) -> None:
         assert (project / "node_modules/gossamer-client/src/client/js/gossamer.d.mts").exists()
         if number == 0:
             shutil.copy(HERE / "installed.mts", project)
-            run("tsc", "--strict", "--skipDefaultLibCheck", "--target", "es2022", "--module",
-                "node16", "installed.mts", cwd=project)
+            run(TOOLS / "node_modules/.bin/tsc", "--strict", "--target", "esnext", "--module",
+                "nodenext", "installed.mts", cwd=project)
         else:
             shutil.copy(work / "project0/installed.mjs", project)
         run("node", "installed.mjs", arguments[0],

@@ -7,24 +7,25 @@ clients: all $(CLIENT_PROGRAMS) ## the clients of src/client and their examples,
 	@BUILD=$(BUILD) tests/clients/clients
 
 CHECK_STEPS += openapi $(if $(BRIEF),,client-packages)
-DEPS_TEST += git openssl python3-pip python3-build python3-hatchling node-typescript
+DEPS_TEST += git openssl
 
 .PHONY: openapi client-packages
 openapi: all ## check the responses of every route against /openapi.json
 	@BUILD=$(BUILD) python3 -B tests/clients/openapi.py
-client-packages: all $(CLIENT_PROGRAMS) ## install the clients with pip and npm, and use them over TLS
-	@BUILD=$(BUILD) python3 -B tests/clients/packages.py
+$(TOOLS)/node_modules/.bin/tsc:
+	@npm install --silent --no-save --no-audit --prefix $(TOOLS) typescript@7.1.2
+client-packages: all $(CLIENT_PROGRAMS) $(TOOLS)/node_modules/.bin/tsc $(TOOLS)/installed ## install the clients with pip and npm, and use them over TLS
+	@BUILD=$(BUILD) $(PYTHON) tests/clients/packages.py
 
 CHECK_STEPS += files
-DEPS_TEST += python3-boto3
 
 .PHONY: files
-files: $(TESTED_PROGRAMS) ## files and S3 through boto3, with three peers
-	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/files.py
-	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/s3_options.py
-	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/s3_versions.py
-	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/s3_access.py
-	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/s3_retention.py
+files: $(TESTED_PROGRAMS) $(TOOLS)/installed ## files and S3 through boto3, with three peers
+	@BUILD=$(TESTED) $(PYTHON) tests/clients/files.py
+	@BUILD=$(TESTED) $(PYTHON) tests/clients/s3_options.py
+	@BUILD=$(TESTED) $(PYTHON) tests/clients/s3_versions.py
+	@BUILD=$(TESTED) $(PYTHON) tests/clients/s3_access.py
+	@BUILD=$(TESTED) $(PYTHON) tests/clients/s3_retention.py
 
 CHECK_STEPS += $(if $(BRIEF),,rollbacks)
 
@@ -35,8 +36,8 @@ rollbacks: $(TESTED_PROGRAMS) ## rollbacks at three peers; KEYS=N: the size of a
 CHECK_STEPS += credentials
 
 .PHONY: credentials
-credentials: $(TESTED_PROGRAMS) ## every kind of credential on every route, before and after it ends
-	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/credentials.py
+credentials: $(TESTED_PROGRAMS) $(TOOLS)/installed ## every kind of credential on every route, before and after it ends
+	@BUILD=$(TESTED) $(PYTHON) tests/clients/credentials.py
 	@BUILD=$(TESTED) python3 -B tests/clients/revocation.py
 
 CHECK_STEPS += sql-random
@@ -94,6 +95,6 @@ snapshots: $(BUILD)/gossamerd $(TESTED)/gossamer ## backups during bank transfer
 CHECK_STEPS += apps
 
 .PHONY: apps
-apps: $(TESTED_PROGRAMS) ## applications, managed certificates, daily backups and drains, with three peers
-	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/apps.py
-	@BUILD=$(TESTED) /usr/bin/python3 -B tests/clients/isolation.py
+apps: $(TESTED_PROGRAMS) $(TOOLS)/installed ## applications, managed certificates, daily backups and drains, with three peers
+	@BUILD=$(TESTED) $(PYTHON) tests/clients/apps.py
+	@BUILD=$(TESTED) $(PYTHON) tests/clients/isolation.py

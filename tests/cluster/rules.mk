@@ -20,7 +20,7 @@ $(CLUSTER_TESTS): $(BUILD)/$(FLAVOR)/test/cluster/%: $(BUILD)/$(FLAVOR)/obj/test
 $(CLUSTER_SHIM): tests/cluster/eio_shim.c
 	@mkdir -p $(@D)
 	@echo "  CC    $@"
-	@$(CC) -std=c11 -D_GNU_SOURCE $(WARNINGS) -O1 -fPIC -shared $< -o $@ -ldl $(SAVE_WARNINGS)
+	@$(CC) -std=c23 -D_GNU_SOURCE $(WARNINGS) -O1 -fPIC -shared $< -o $@ -ldl $(SAVE_WARNINGS)
 
 # Only `make check-all` runs these slow tests. The simulator has a profile for each of their subjects.
 CLUSTER_SLOW := backup cells elastic flips grow resize restart scale

@@ -22,7 +22,7 @@ FUZZ_MINUTES ?= 4
 FUZZ_RUNS := 1000
 FUZZ_LEN := 4096
 
-CC_fuzz := clang
+CC_fuzz = $(ASAN_CC)
 FLAGS_fuzz := -O1 -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all \
 	-fno-omit-frame-pointer
 LINK_fuzz := -fuse-ld=lld -fsanitize=fuzzer,address,undefined

@@ -17,7 +17,7 @@ struct ledger {
     struct ledger_line {
         uint64_t at;
         int64_t sum; /* the delta; after sorting, of this line and all before */
-    } * lines;
+    } *lines;
     uint32_t count;
 };
 

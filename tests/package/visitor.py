@@ -3,8 +3,6 @@
 `forever` prints a line for each request: its start, its duration, the machine and the outcome.
 """
 
-from __future__ import annotations
-
 import base64
 import http.client
 import json

@@ -53,7 +53,7 @@ class Peer:
         self.ca: Path | None = None  # if set, clients use TLS and trust only this CA
         self.process: subprocess.Popen[bytes] | None = None
 
-    def start(self, seeds: list["Peer"], key: Path | None = None) -> None:
+    def start(self, seeds: list[Peer], key: Path | None = None) -> None:
         sets = [f"resp.listen=127.0.0.1:{self.resp}", "mesh.profile=local",
                 f"node.host=host-{self.number}", "storage.min_free=64MiB", *self.settings]
         if key:

@@ -59,10 +59,12 @@ static void all_start_large(struct sim *sim)
 }
 
 #define FRONT_PART(start_)                                                                         \
-    {                                                                                              \
-        .start = (start_), .run = front_run, .act = front_act, .reply = front_reply,               \
-        .lost = front_lost, .close = front_close                                                   \
-    }
+    {.start = (start_),                                                                            \
+     .run = front_run,                                                                             \
+     .act = front_act,                                                                             \
+     .reply = front_reply,                                                                         \
+     .lost = front_lost,                                                                           \
+     .close = front_close}
 static const struct sim_profile ALL_TRANSACTIONS = FRONT_PART(all_start_transactions),
                                 ALL_OPERATIONS = FRONT_PART(all_start_operator),
                                 ALL_LARGE_VALUES = FRONT_PART(all_start_large);

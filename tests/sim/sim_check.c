@@ -39,7 +39,7 @@ void sim_fail(struct sim *sim, const char *format, ...)
 struct sim_dots {
     struct {
         uint64_t actor, stamp, content;
-    } * slots;
+    } *slots;
     uint64_t count, capacity;
 };
 

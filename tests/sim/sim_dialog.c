@@ -312,9 +312,7 @@ static void dialog_audit(struct front_client *client)
 
 #define DIALOG_CLIENTS 3u
 #define WORKLOAD(name, protocol)                                                                   \
-    {                                                                                              \
-        name, protocol, DIALOG_CLIENTS * sizeof(struct dialog), dialog_next, dialog_audit          \
-    }
+    {name, protocol, DIALOG_CLIENTS * sizeof(struct dialog), dialog_next, dialog_audit}
 static const struct front_workload WORKLOADS[] = {
     WORKLOAD("http-dialogs", FRONT_HTTP), WORKLOAD("redis-dialogs", FRONT_RESP),
     WORKLOAD("consul-dialogs", FRONT_CONSUL), WORKLOAD("etcd-dialogs", FRONT_ETCD),

@@ -159,7 +159,7 @@ const struct sim_profile SIM_REGIONS = {
 
 static void bulk_draw(uint64_t seed, struct sim_plan *plan)
 {
-    static void (*const draws[])(uint64_t seed, struct sim_plan * plan) = {
+    static void (*const draws[])(uint64_t seed, struct sim_plan *plan) = {
         sim_strong_draw, sim_gc_draw, sim_move_draw, sim_late_draw, sim_keys_draw};
 
     draws[seed % 5](seed, plan);

@@ -42,7 +42,7 @@ LISTENERS = {"mesh.listen": "mesh", "http.listen": "http", "resp.listen": "resp"
 
 
 class Peer:
-    def __init__(self, cluster: "Cluster", number: int) -> None:
+    def __init__(self, cluster: Cluster, number: int) -> None:
         self.cluster, self.name = cluster, f"peer-{number}"
         self.data = cluster.folder / self.name / "data"
         self.data.mkdir(0o700, parents=True)
@@ -74,7 +74,7 @@ class Peer:
                          f"acme.ca_file={folder}/ca.crt", "acme.challenge=http-01"]
         return settings
 
-    def start(self, seeds: list["Peer"]) -> None:
+    def start(self, seeds: list[Peer]) -> None:
         settings = self.settings()
         if seeds:
             settings.append("mesh.seeds=" + ",".join(f"127.0.0.1:{p.port['mesh']}" for p in seeds))

@@ -60,7 +60,7 @@ static void shim_put(const void *bytes, size_t size)
     static ssize_t (*next)(int, const void *, size_t);
 
     if (!next)
-        next = (ssize_t(*)(int, const void *, size_t))shim_next("write");
+        next = (ssize_t (*)(int, const void *, size_t))shim_next("write");
     while (size > 0) {
         ssize_t done = next(shim_log, bytes, size);
 
@@ -144,7 +144,7 @@ SHIM_OPEN(open64)
 ssize_t write(int fd, const void *bytes, size_t size)
 {
     ssize_t (*next)(int, const void *, size_t) =
-        (ssize_t(*)(int, const void *, size_t))shim_next("write");
+        (ssize_t (*)(int, const void *, size_t))shim_next("write");
     char room[512];
     const char *path = shim_path(fd, room);
     ssize_t done;
@@ -169,7 +169,7 @@ ssize_t write(int fd, const void *bytes, size_t size)
 static ssize_t shim_pwrite(const char *name, int fd, const void *bytes, size_t size, off_t offset)
 {
     ssize_t (*next)(int, const void *, size_t, off_t) =
-        (ssize_t(*)(int, const void *, size_t, off_t))shim_next(name);
+        (ssize_t (*)(int, const void *, size_t, off_t))shim_next(name);
     char room[512];
     const char *path = shim_path(fd, room);
     ssize_t done;

@@ -15,7 +15,7 @@ $(BUILD)/$(FLAVOR)/test/store/%: $(BUILD)/$(FLAVOR)/obj/tests/store/%.o $(BUILD)
 $(STORE_SHIM): tests/store/crash_shim.c
 	@mkdir -p $(@D)
 	@echo "  CC    $@"
-	@$(CC) -std=c11 -D_GNU_SOURCE $(WARNINGS) -O1 -fPIC -shared $< -o $@ -ldl $(SAVE_WARNINGS)
+	@$(CC) -std=c23 -D_GNU_SOURCE $(WARNINGS) -O1 -fPIC -shared $< -o $@ -ldl $(SAVE_WARNINGS)
 
 .PHONY: store
 store: $(STORE_TESTS) $(STORE_SHIM) ## the real store: conformance, crashes, damage

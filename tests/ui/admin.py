@@ -1,7 +1,5 @@
 """The Admin views of the web UI."""
 
-from __future__ import annotations
-
 import json
 import re
 import tempfile

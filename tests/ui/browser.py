@@ -1,8 +1,6 @@
 """A headless Chromium that a test drives by its DevTools protocol, over a pair of pipes, so that no
 port is opened. It talks to this machine alone."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -1,7 +1,5 @@
 """The Files view of the web UI."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

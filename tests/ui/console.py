@@ -1,7 +1,5 @@
 """The query console of the web UI."""
 
-from __future__ import annotations
-
 import json
 import os
 import queue

@@ -1,7 +1,5 @@
 """The Cron view of the web UI."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Callable
 

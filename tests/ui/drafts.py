@@ -1,7 +1,5 @@
 """What is typed into the page at /ui/ stays until it is saved or thrown away."""
 
-from __future__ import annotations
-
 import json
 import tempfile
 from collections.abc import Callable

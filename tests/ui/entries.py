@@ -1,7 +1,5 @@
 """Redis collections and maps in the web UI: listing, paging, editing and concurrent changes."""
 
-from __future__ import annotations
-
 import json
 import tempfile
 from collections.abc import Callable

@@ -1,8 +1,6 @@
 """A make-believe peer for the page at /ui/: serves the files of src/ui and answers as a cluster of
 any size would."""
 
-from __future__ import annotations
-
 import json
 import math
 import queue

@@ -1,8 +1,6 @@
 """The page at /ui/ without a mouse, on its way back and on a small screen;
 and the JavaScript client in a browser."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import tempfile

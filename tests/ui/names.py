@@ -1,7 +1,5 @@
 """Keys with unusual names in the page at /ui/: each looks different, and leads to its own value."""
 
-from __future__ import annotations
-
 import http.client
 import json
 from collections.abc import Callable

@@ -1,8 +1,6 @@
 """The page at /ui/ in headless Chromium: what it says in good and bad times, and what it can do.
 Pictures of all scenes are kept in $BUILD/ui; an error on the console fails the test."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import os

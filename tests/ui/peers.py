@@ -1,7 +1,5 @@
 """Peers of a test for the page at /ui/: real ones, in memory, at free ports of this machine."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The versions of a key and the history settings of a namespace in the web UI."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from browser import Browser

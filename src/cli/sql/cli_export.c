@@ -15,8 +15,7 @@
 #define EXPORT_FIELDS_MAX (CSV_COLUMNS_MAX - BUILTIN_COUNT)
 #define EXPORT_SPOOL "/var/tmp" /* /tmp is often kept in memory */
 
-struct export
-{
+struct export {
     bool is_terminal;
     FILE *spool;             /* the rows as they arrived; NULL for NDJSON */
     const char *directory;   /* of the spool */

@@ -371,7 +371,7 @@ static bool s3_attempt(struct cli_s3 *s3, const struct cli_s3_request *request, 
     curl_slist_free_all(headers);
     if (outcome != CURLE_OK) {
         *limit = cli_trust_hint(outcome) || outcome == CURLE_URL_MALFORMAT ? 1
-                 : s3_server.has_responded                                 ? s3->attempts
+                 : s3_server.has_responded ? s3->attempts
                                            : BRIEF_ATTEMPTS; /* the endpoint may be misspelt */
         return cli_s3_fail(s3, "the request to %s failed: %s", s3->bucket,
                            curl_easy_strerror(outcome));

@@ -1,4 +1,4 @@
-/* A Gossamer client for browsers and Node 18 or newer, in one file with no dependencies.
+/* A Gossamer client for browsers and Node 26 or newer, in one file with no dependencies.
  *
  *   import { Store } from "./gossamer.mjs";
  *
@@ -467,5 +467,4 @@ function copied(body) {
   return body instanceof ArrayBuffer ? body.slice(0) : body;
 }
 
-const random = globalThis.crypto ?? (await import("node:crypto")).webcrypto; // Node 18 hides it
-const number = () => random.getRandomValues(new Uint32Array(4)).join("-");
+const number = () => crypto.getRandomValues(new Uint32Array(4)).join("-");

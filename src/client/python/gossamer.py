@@ -1,4 +1,4 @@
-"""A Gossamer client for Python 3.9 and newer, in one file with no dependencies.
+"""A Gossamer client for Python 3.15 and newer, in one file with no dependencies.
 
     from gossamer import Store
 
@@ -12,8 +12,6 @@
 A Store sends each request to one peer. If that peer is unreachable or overloaded, it retries at the
 next one for up to `patience` seconds. Threads and forked processes can share a Store.
 """
-from __future__ import annotations
-
 import base64
 import contextlib
 import copy
@@ -32,14 +30,14 @@ import urllib.parse
 import uuid
 import warnings
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
-from typing import Any, Union
+from typing import Any
 
 Merge = Callable[[list[bytes]], bytes]
 Answer = tuple[int, http.client.HTTPMessage, bytes]
-Cell = Union[int, float, str, bytes, None]  # noqa: UP007 (Python 3.9)
+Cell = int | float | str | bytes | None
 Row = tuple[Cell, ...]
-Param = Union[int, float, str, bytes, None]  # noqa: UP007
-Params = Union[Sequence[Param], Mapping[str, Param], None]  # noqa: UP007
+Param = int | float | str | bytes | None
+Params = Sequence[Param] | Mapping[str, Param] | None
 
 PAUSE_S = 0.05  # before the second round of all peers; then twice as long each time
 PAUSE_MAX_S = 1.0
@@ -270,7 +268,7 @@ class Store:
 
     def sql_rows(self, statement: str, params: Params = None, *, timeout: str = "",
                  partial: bool = False,
-                 split: tuple[int, int] | None = None) -> Generator[Row, None, None]:
+                 split: tuple[int, int] | None = None) -> Generator[Row]:
         """Like sql(), but yields the rows as they arrive. After the first row, a failure raises
         Error without a retry, because another peer would send the same rows again."""
         path, body = _query_path(timeout, partial, split), _query_body(statement, params)

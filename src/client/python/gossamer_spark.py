@@ -7,8 +7,6 @@
 
 The options are peers, splits, timeout, token and ca_file; see docs/reference/clients.md.
 """
-from __future__ import annotations
-
 import json
 import math
 import re
@@ -136,7 +134,7 @@ class _Reader(DataSourceReader):
         for cells in store.sql_rows(statement, timeout=source.timeout,
                                     split=(partition.value, source.splits)):
             try:
-                row = self._row(dict(zip(self.selected, cells)))  # noqa: B905 (Python 3.9)
+                row = self._row(dict(zip(self.selected, cells, strict=False)))
             except ValueError as error:
                 raise ValueError(f"{source.namespace}, key {cells[0]!r}: {error}") from None
             yield row

@@ -15,11 +15,11 @@ enum edge_verdict edge_named(struct edge_call *call)
 
 static const char *job_kind_name(enum job_kind kind)
 {
-    static const char *const names[] = {
-        [JOB_JOIN] = "join",       [JOB_LEAVE] = "leave",       [JOB_WEIGH] = "weigh",
-        [JOB_INHERIT] = "inherit", [JOB_REFILL] = "refill",     [JOB_HAND_OFF] = "hand-off",
-        [JOB_DELETE] = "delete",   [JOB_REPLICAS] = "replicas", [JOB_ROLLBACK] = "rollback",
-        [JOB_MOVE] = "move"};
+    static const char *const names[] = {[JOB_JOIN] = "join",         [JOB_LEAVE] = "leave",
+                                        [JOB_WEIGH] = "weigh",       [JOB_INHERIT] = "inherit",
+                                        [JOB_REFILL] = "refill",     [JOB_HAND_OFF] = "hand-off",
+                                        [JOB_DELETE] = "delete",     [JOB_REPLICAS] = "replicas",
+                                        [JOB_ROLLBACK] = "rollback", [JOB_MOVE] = "move"};
 
     return names[kind];
 }
@@ -114,9 +114,9 @@ const char *edge_job_id(const struct result_job *job, char id[EDGE_JOB_ID_SIZE])
 
 static json_t *job_json(const struct result_job *job)
 {
-    static const char *const states[] = {
-        [JOB_RUNNING] = "running", [JOB_WAITING] = "waiting", [JOB_PAUSED] = "paused",
-        [JOB_DONE] = "done",       [JOB_FAILED] = "failed",   [JOB_CANCELLED] = "cancelled"};
+    static const char *const states[] = {[JOB_RUNNING] = "running", [JOB_WAITING] = "waiting",
+                                         [JOB_PAUSED] = "paused",   [JOB_DONE] = "done",
+                                         [JOB_FAILED] = "failed",   [JOB_CANCELLED] = "cancelled"};
     json_t *object = json_object();
     uint64_t left = job->total > job->done ? job->total - job->done : 0;
     /* With all bytes copied and partitions unfinished, the job waits for another peer. */

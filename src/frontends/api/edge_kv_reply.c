@@ -276,7 +276,7 @@ void edge_kv_reply_read(struct edge_answer *answer, const struct result *result)
     if (status == STATUS_MISSING || !value || value->is_tombstone) {
         edge_answer_problem(answer, result, PROBLEM_NOT_FOUND,
                             !answer->slot->is_past ? "the key has no value"
-                            : answer->slot->at_ms  ? "the key had no value at that time"
+                            : answer->slot->at_ms ? "the key had no value at that time"
                                                   : "that version does not exist, or is a deletion",
                             NULL);
         return;

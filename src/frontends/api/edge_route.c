@@ -381,10 +381,8 @@ static const struct edge_route EDGE_ROUTES[] = {
      NULL, NULL, edge_certs_remove_reply, "Delete the certificate of a name", NULL},
 /* Names with a meaning that is not built yet: nothing else may use them. */
 #define RESERVED(pattern)                                                                          \
-    {                                                                                              \
-        pattern, ANY_METHOD, SCOPE_READ, false, 0, "", NULL, 0, edge_page_reserved, NULL, NULL,    \
-            NULL, NULL, NULL                                                                       \
-    }
+    {pattern, ANY_METHOD,         SCOPE_READ, false, 0,    "",   NULL,                             \
+     0,       edge_page_reserved, NULL,       NULL,  NULL, NULL, NULL}
     RESERVED("/v1/namespaces/{rest...}"),
     RESERVED("/v1/cluster/{rest...}"),
     RESERVED("/v1/self/{rest...}"),

@@ -337,9 +337,9 @@ static json_t *txn_entry(const struct table_entry *entry)
 
 json_t *edge_txn_result(struct table_reply *reply)
 {
-    static const char *const NAMES[] = {
-        [TABLE_GET] = "get",     [TABLE_PUT] = "put",     [TABLE_DELETE] = "delete",
-        [TABLE_GRANT] = "grant", [TABLE_RENEW] = "renew", [TABLE_REVOKE] = "revoke"};
+    static const char *const NAMES[] = {[TABLE_GET] = "get",       [TABLE_PUT] = "put",
+                                        [TABLE_DELETE] = "delete", [TABLE_GRANT] = "grant",
+                                        [TABLE_RENEW] = "renew",   [TABLE_REVOKE] = "revoke"};
     json_auto_t *entries = json_array();
     json_t *object = json_object();
     struct table_result result;

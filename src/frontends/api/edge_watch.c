@@ -128,10 +128,10 @@ static void edge_watch_value(const struct edge_answer *answer, const struct resu
 
 void edge_watch_reply(struct edge_answer *answer, const struct result *result)
 {
-    static const char *const names[] = {
-        [WATCH_OPEN] = "open",  [WATCH_READY] = "ready",       [WATCH_BEAT] = "beat",
-        [WATCH_PUT] = "put",    [WATCH_CONFLICT] = "conflict", [WATCH_DELETE] = "delete",
-        [WATCH_RESET] = "reset"};
+    static const char *const names[] = {[WATCH_OPEN] = "open",         [WATCH_READY] = "ready",
+                                        [WATCH_BEAT] = "beat",         [WATCH_PUT] = "put",
+                                        [WATCH_CONFLICT] = "conflict", [WATCH_DELETE] = "delete",
+                                        [WATCH_RESET] = "reset"};
     json_t *data;
 
     if (result->watch.event == WATCH_OPEN) {

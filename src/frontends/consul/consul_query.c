@@ -14,10 +14,7 @@ static const struct {
     enum param_kind kind;
     size_t at; /* in struct consul_ask */
 } params[] = {
-#define PARAM(name, kind, field)                                                                   \
-    {                                                                                              \
-        name, PARAM_##kind, offsetof(struct consul_ask, field)                                     \
-    }
+#define PARAM(name, kind, field) {name, PARAM_##kind, offsetof(struct consul_ask, field)}
     PARAM("index", NUMBER, index),
     PARAM("wait", WAIT, wait_ms),
     PARAM("dc", TEXT, datacenter),

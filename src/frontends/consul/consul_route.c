@@ -7,14 +7,10 @@
 
 /* pattern, methods, scope, body, build, finish, reply */
 #define ROUTE(pattern, methods, scope, body, build, finish, reply)                                 \
-    {                                                                                              \
-        pattern, methods, scope, false, body, "", "", 0, build, finish, NULL, reply, NULL, NULL    \
-    }
+    {pattern, methods, scope, false, body, "", "", 0, build, finish, NULL, reply, NULL, NULL}
 #define ASK(pattern, build, reply)                                                                 \
-    {                                                                                              \
-        pattern, READ, SCOPE_READ, false, 0, "", "", 0, build, NULL, consul_has_failed, reply,     \
-            NULL, NULL                                                                             \
-    }
+    {pattern, READ, SCOPE_READ,        false, 0,    "",  "", 0,                                    \
+     build,   NULL, consul_has_failed, reply, NULL, NULL}
 #define CHANGE(pattern, build, finish)                                                             \
     ROUTE(pattern, WRITE, SCOPE_WRITE, EDGE_JSON_SIZE_MAX, build, finish, consul_reply_done)
 #define EDIT(pattern, build, finish, reply)                                                        \

@@ -5,9 +5,7 @@
 
 /* pattern, methods, scope, body, build, finish, reply */
 #define ROUTE(pattern, methods, scope, body, build, finish, reply)                                 \
-    {                                                                                              \
-        pattern, methods, scope, false, body, "", "", 0, build, finish, NULL, reply, NULL, NULL    \
-    }
+    {pattern, methods, scope, false, body, "", "", 0, build, finish, NULL, reply, NULL, NULL}
 #define POST(pattern, scope, finish, reply)                                                        \
     ROUTE("/{api}/" pattern, EDGE_POST, scope, ETCD_BODY_MAX, etcd_begin, finish, reply)
 #define TELL(pattern, reply)                                                                       \

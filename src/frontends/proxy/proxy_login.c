@@ -19,7 +19,7 @@ static bool logins_have(const struct proxy_logins *logins, const uint8_t *key)
 void proxy_login_remember(struct proxy *proxy, const struct proxy_login *login, bool is_correct)
 {
     struct proxy_logins *logins = is_correct ? &proxy->correct : &proxy->incorrect;
-    uint8_t(*set)[PROXY_LOGIN_KEY_SIZE] = logins->keys[login->key[0] % LOGIN_SETS];
+    uint8_t (*set)[PROXY_LOGIN_KEY_SIZE] = logins->keys[login->key[0] % LOGIN_SETS];
 
     memmove(set + 1, set, (LOGIN_WAYS - 1) * sizeof(*set));
     memcpy(set, login->key, sizeof(*set));

@@ -38,7 +38,9 @@ struct kad_ask {
     const struct contact *to;
     const struct node_id *target;
     struct kad_lookup *lookup; /* NULL: a check */
-    unsigned try;
+    unsigned
+    try
+        ;
 };
 void kad_ask(struct kad *kad, instant now, const struct kad_ask *ask);
 

@@ -138,7 +138,7 @@ struct node_gc {
     struct gc_history {
         uint64_t namespaces; /* those with rows that history needs, as node_history_bit */
         uint32_t held;       /* the dead rows among them, as of the last round */
-    } * history;             /* owned: per partition */
+    } *history;              /* owned: per partition */
     uint32_t unseen;         /* owners given up elsewhere, since the last change of the layout */
     struct {                 /* the ballots of partitions that have begun anew */
         uint32_t unsaved;    /* the earliest `begun` that may not be on disk; 0: none */

@@ -388,7 +388,7 @@ static bool policy_has_quorums(struct node *node, const struct history_policy *p
         if (space->settings.set & SPACE_STRONG)
             classes |= 1u << node_class(node, slice_of(space->name, space->name_size));
     }
-    for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
+    for (unsigned class = 0; class < PREFIX_CLASSES; class++)
         if (classes >> class & 1 &&
             !node_list_covers(node, class, CONSISTENCY_QUORUM, policy->acks, policy->ack_count))
             return false;

@@ -40,7 +40,7 @@ static unsigned factor_unused(const struct node *node, uint8_t replicas)
 {
     unsigned best = NO_CLASS, best_distance = UINT32_MAX;
 
-    for (unsigned class = 1; class < PREFIX_CLASSES; class ++) {
+    for (unsigned class = 1; class < PREFIX_CLASSES; class++) {
         uint8_t has = place_replicas(node->place, class);
         unsigned distance = has >= replicas ? (unsigned)(has - replicas) : 2u * REPLICAS_MAX - has;
 
@@ -59,7 +59,7 @@ static unsigned factor_for_empty(const struct node *node, uint8_t replicas, unsi
 {
     if (!place_has_classes(node->place))
         return NO_CLASS;
-    for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
+    for (unsigned class = 0; class < PREFIX_CLASSES; class++)
         if (class != node->founding.replicas && factor_is_settled_at(node, class, replicas))
             return class;
     return alone_in != NO_CLASS ? alone_in : factor_unused(node, replicas);
@@ -165,10 +165,10 @@ enum status node_factor_plan(struct node *node, const struct op *op, bool is_emp
         class = factor_for_empty(node, replicas, is_alone ? class : NO_CLASS);
     if (class == NO_CLASS)
         return STATUS_UNSUPPORTED;
-    plan->settings.replicas = class ? (uint8_t) class : node->founding.replicas;
+    plan->settings.replicas = class ? (uint8_t)class : node->founding.replicas;
     if (place_replicas_planned(node->place, class) == replicas)
         return STATUS_OK;
-    plan->resize = (struct place_resize){.class = (uint8_t) class, .replicas = replicas};
+    plan->resize = (struct place_resize){.class = (uint8_t)class, .replicas = replicas};
     status = node_resize_check(node, plan->resize);
     return status != STATUS_OK || is_empty || is_alone || op->space.is_forced ? status
                                                                               : STATUS_MISMATCH;

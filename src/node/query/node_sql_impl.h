@@ -127,7 +127,7 @@ struct sql_memo {
     struct sql_digest {
         uint64_t digest, sync_digest; /* from the same read */
         uint64_t changed; /* the tick of the last write; DIGEST_KNOWN: `digest` is current */
-    } * digests;
+    } *digests;
     struct blob **columns;
 };
 #define DIGEST_KNOWN UINT64_MAX

@@ -87,7 +87,7 @@ static void count_all(struct node *node)
     uint32_t partitions = place_partition_max(node->place);
     bool is_needed[PREFIX_CLASSES];
 
-    for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
+    for (unsigned class = 0; class < PREFIX_CLASSES; class++)
         is_needed[class] = count_needs_class(node, class);
     if (quotas->walk.is_running)
         node_quota_recount(node, quotas->walk.partition);

@@ -48,8 +48,8 @@ static struct place *preview_list(struct node *node, const struct preview_change
     uint64_t version = 0, factors = 0;
     uint8_t used = place_spaces_classes(node->spaces, node->place, &version);
 
-    for (unsigned class = 0; class < PREFIX_CLASSES; class ++) {
-        struct place_resize resize = {(uint8_t) class, place_replicas_planned(node->place, class)};
+    for (unsigned class = 0; class < PREFIX_CLASSES; class++) {
+        struct place_resize resize = {(uint8_t)class, place_replicas_planned(node->place, class)};
 
         factors = place_factors_next(factors, resize);
     }

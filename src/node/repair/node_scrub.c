@@ -140,11 +140,15 @@ static uint64_t scrub_pause(struct node *node)
 static void scrub_end(struct node *node, enum status status);
 
 #define SCRUB_WALK(of)                                                                             \
-    {                                                                                              \
-        .family = (of), .rows_max = SCRUB_ROWS, .bytes_max = SCRUB_BYTES, .is_checking = true,     \
-        .row = scrub_row, .end = scrub_end, .may_read = scrub_may_read, .pause = scrub_pause,      \
-        .is_brief = (of) == STORE_IDX                                                              \
-    }
+    {.family = (of),                                                                               \
+     .rows_max = SCRUB_ROWS,                                                                       \
+     .bytes_max = SCRUB_BYTES,                                                                     \
+     .is_checking = true,                                                                          \
+     .row = scrub_row,                                                                             \
+     .end = scrub_end,                                                                             \
+     .may_read = scrub_may_read,                                                                   \
+     .pause = scrub_pause,                                                                         \
+     .is_brief = (of) == STORE_IDX}
 static const struct walk_kind scrub_walks[SCRUB_FAMILIES] = {
     SCRUB_WALK(STORE_OBJ), SCRUB_WALK(STORE_IDX), SCRUB_WALK(STORE_SYS)};
 

@@ -37,7 +37,7 @@ static bool size_is_empty(const struct node_size *size)
 {
     bool is_empty = size->keys == 0 && size->bytes == 0;
 
-    for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
+    for (unsigned class = 0; class < PREFIX_CLASSES; class++)
         is_empty &= size->rows[class] == 0;
     return is_empty;
 }
@@ -180,7 +180,7 @@ bool node_sizes_may_be_misplaced(const struct node *node, struct slice *only)
     while ((at = map_next(&node->state.sizes->by_name, at, &ns, &size))) {
         bool is_misplaced = false;
 
-        for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
+        for (unsigned class = 0; class < PREFIX_CLASSES; class++)
             is_misplaced |=
                 ((struct node_size *)size)->rows[class] != 0 && class != node_class(node, ns);
         if (is_misplaced)
@@ -237,7 +237,7 @@ static void size_save(const struct node_size *size, struct writer *out)
     write_u64(out, (uint64_t)size->expiring);
     write_u64(out, size->expiries_s);
     write_u64(out, (uint64_t)size->volatile_keys);
-    for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
+    for (unsigned class = 0; class < PREFIX_CLASSES; class++)
         write_u64(out, (uint64_t)size->rows[class]);
 }
 
@@ -281,7 +281,7 @@ bool node_sizes_load(struct node *node, struct slice saved)
         size_load_count(&in, &size->expiring);
         size->expiries_s += read_u64(&in);
         size->volatile_keys += (int64_t)read_u64(&in);
-        for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
+        for (unsigned class = 0; class < PREFIX_CLASSES; class++)
             size_load_count(&in, &size->rows[class]);
     }
     return !in.is_bad;

@@ -61,8 +61,8 @@ void node_balance_rank(struct node *node, const struct node_task *task, const ui
                 node_rank(node, ids[i]) == RANK_SUSPECT || node_peer_is_silent(node, ids[i])};
     }
     balance_rank(node->balance, node->now, &choice, order);
-    metric_add(&node->metrics, (enum metric)(METRIC_PICKS_RR + choice.policy - BALANCE_RR),
-               count > 0);
+    metric_add(&node->metrics,
+               (enum metric)(METRIC_PICKS_RR + (unsigned)choice.policy - BALANCE_RR), count > 0);
 }
 
 void node_balance_order(struct node *node, const struct node_task *task,

@@ -4,10 +4,7 @@
 #include "table.h"
 
 #define SLICE_AT(field) offsetof(struct op, field)
-#define KV_SLICES                                                                                  \
-    {                                                                                              \
-        SLICE_AT(kv.context), SLICE_AT(kv.meta), SLICE_AT(kv.body)                                 \
-    }
+#define KV_SLICES {SLICE_AT(kv.context), SLICE_AT(kv.meta), SLICE_AT(kv.body)}
 #define FAMILY_SLICES_MAX 7
 
 /* The offsets of the slices in the family of each kind. Kind 0 is a replica's own work on a row. */

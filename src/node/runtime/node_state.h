@@ -67,7 +67,7 @@ static inline void bitmap_set(uint8_t *bits, size_t at)
 
 static inline void bitmap_clear(uint8_t *bits, size_t at)
 {
-    bits[at / 8] &= (uint8_t) ~(1u << at % 8);
+    bits[at / 8] &= (uint8_t)~(1u << at % 8);
 }
 
 /* Append the size of a slice in 8, 16 or 32 bits, and then its bytes. The size must fit. */

@@ -9,10 +9,10 @@
 #define SLOW_US INSTANT_MS(250)
 
 /* The message that each phase sends. */
-static const enum txn_step STEPS[] = {
-    [PHASE_READ] = TXN_READ,     [PHASE_LOCK] = TXN_TRY_LOCK, [PHASE_BACK_OFF] = TXN_UNLOCK,
-    [PHASE_COMMIT] = TXN_COMMIT, [PHASE_APPLY] = TXN_APPLY,   [PHASE_UNLOCK] = TXN_UNLOCK,
-    [PHASE_RECOVER] = TXN_ABORT, [PHASE_WAIT] = TXN_WAIT};
+static const enum txn_step STEPS[] = {[PHASE_READ] = TXN_READ,       [PHASE_LOCK] = TXN_TRY_LOCK,
+                                      [PHASE_BACK_OFF] = TXN_UNLOCK, [PHASE_COMMIT] = TXN_COMMIT,
+                                      [PHASE_APPLY] = TXN_APPLY,     [PHASE_UNLOCK] = TXN_UNLOCK,
+                                      [PHASE_RECOVER] = TXN_ABORT,   [PHASE_WAIT] = TXN_WAIT};
 
 void node_txn_adjust_window(struct node *node, struct node_txn *txn, uint64_t latency_us)
 {

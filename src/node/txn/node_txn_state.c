@@ -220,7 +220,7 @@ struct slice node_txn_record_value(struct node *node, const struct node_txn *txn
  * have not responded. It gets the new revisions instead. */
 static struct slice txn_reply_revisions(struct node *node, const struct node_txn *txn)
 {
-    uint8_t(*revisions)[8] = effects_alloc(node->fx, txn->count * sizeof *revisions);
+    uint8_t (*revisions)[8] = effects_alloc(node->fx, txn->count * sizeof *revisions);
     struct writer out = effects_writer(node->fx, 1 + txn->count * (4 + sizeof *revisions));
 
     for (uint32_t i = 0; i < txn->count; i++)

@@ -23,7 +23,7 @@
 
 void balance_budget_init(struct balance *balance)
 {
-    for (unsigned class = 0; class < BALANCE_CLASSES; class ++)
+    for (unsigned class = 0; class < BALANCE_CLASSES; class++)
         balance->budget.tail_us[class] = TAIL_START;
 }
 

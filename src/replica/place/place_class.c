@@ -76,7 +76,7 @@ uint32_t place_partition_count(const struct place *place)
     unsigned class = PREFIX_CLASSES - 1;
 
     while (!place_uses(place, class))
-        class --;
+        class--;
     return prefix_class_first(&place->cut, class) + prefix_class_count(&place->cut, class);
 }
 
@@ -98,7 +98,7 @@ uint32_t place_partitions_used(const struct place *place)
 {
     uint32_t count = 0;
 
-    for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
+    for (unsigned class = 0; class < PREFIX_CLASSES; class++)
         if (place_uses(place, class))
             count += prefix_class_count(&place->cut, class);
     return count;

@@ -45,7 +45,7 @@ uint8_t place_replicas(const struct place *place, unsigned class)
 {
     uint8_t changed = replicas_changed(place, class);
 
-    return changed ? changed : class ? (uint8_t) class : place->config.replicas;
+    return changed ? changed : class ? (uint8_t)class : place->config.replicas;
 }
 
 uint8_t place_replicas_planned(const struct place *place, unsigned class)

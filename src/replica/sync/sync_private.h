@@ -279,7 +279,7 @@ static inline void sync_bit_set(uint8_t *bits, uint32_t at)
 }
 static inline void sync_bit_clear(uint8_t *bits, uint32_t at)
 {
-    bits[at / 8] &= (uint8_t) ~(1u << (at % 8));
+    bits[at / 8] &= (uint8_t)~(1u << (at % 8));
 }
 static inline size_t sync_bits_size(const struct sync *sync)
 {

@@ -35,7 +35,7 @@ bool crdt_copy_is_replaced(const struct crdt_value *copy, const struct crdt_obje
 uint16_t crdt_object_pass(struct crdt_object *object, uint64_t wall_ms);
 
 /* Tokens are base64url text without padding (RFC 4648 section 5), one text per byte string. */
-#define CRDT_TEXT_SIZE(bytes) (((bytes)*4 + 2) / 3) /* characters */
+#define CRDT_TEXT_SIZE(bytes) (((bytes) * 4 + 2) / 3) /* characters */
 /* crdt_text_write appends bytes as text. OK; TOO_LARGE: no room, then `text` is as it was. */
 enum status crdt_text_write(struct writer *text, struct slice bytes) MUST_USE;
 /* crdt_text_read appends what a text stands for; false: it stands for nothing, or has no room. */

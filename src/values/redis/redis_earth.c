@@ -184,7 +184,7 @@ static unsigned earth_steps(double radius, double latitude)
     for (; radius < EARTH_HALF; radius *= 2)
         steps++;
     steps -= (fabs(latitude) > 66) + (fabs(latitude) > 80);
-    return steps < 1 ? 1 : steps > (int)EARTH_STEPS ? EARTH_STEPS : (unsigned)steps;
+    return steps<1 ? 1 : steps>(int) EARTH_STEPS ? EARTH_STEPS : (unsigned)steps;
 }
 
 static struct earth_spot earth_beside(struct earth_spot spot, int rows, int columns)

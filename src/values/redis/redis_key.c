@@ -21,10 +21,10 @@ void redis_cmd_exists(struct redis_call *call)
     reply_number(call, key_is(call));
 }
 
-static const char *const NAMES[REDIS_TYPES] = {
-    [REDIS_NONE] = "none",    [REDIS_LIST] = "list", [REDIS_SET] = "set",
-    [REDIS_HASH] = "hash",    [REDIS_ZSET] = "zset", [REDIS_STREAM] = "stream",
-    [REDIS_STRING] = "string"};
+static const char *const NAMES[REDIS_TYPES] = {[REDIS_NONE] = "none",    [REDIS_LIST] = "list",
+                                               [REDIS_SET] = "set",      [REDIS_HASH] = "hash",
+                                               [REDIS_ZSET] = "zset",    [REDIS_STREAM] = "stream",
+                                               [REDIS_STRING] = "string"};
 
 void redis_cmd_type(struct redis_call *call)
 {

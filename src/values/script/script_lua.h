@@ -95,7 +95,7 @@ struct vm_thread {
         struct vm_value *base, *function, *top;
         const uint32_t *pc;
         int results; /* that the caller takes; -1: all */
-    } * frame;
+    } *frame;
     const uint32_t *pc; /* in a hook: just after the instruction that runs next */
 };
 

@@ -72,7 +72,7 @@ static struct slice store_key_write(uint8_t *into, size_t size, struct slice ns,
     if (ns.size > 0)
         memcpy(into + size, ns.data, ns.size);
     size += ns.size;
-    into[size++] = (uint8_t) class;
+    into[size++] = (uint8_t)class;
     if (key.size > 0)
         memcpy(into + size, key.data, key.size);
     return slice_of(into, size + key.size);

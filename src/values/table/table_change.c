@@ -148,8 +148,8 @@ static void act_put(struct change *change, const struct table_op *act)
     if (is_there) {
         new.created = entry->created;
         new.version = entry->version + 1;
-        new.value = act->flags &TABLE_KEEP_VALUE ? entry->value : new.value;
-        new.lease = act->flags &TABLE_KEEP_LEASE ? entry->lease : new.lease;
+        new.value = act->flags & TABLE_KEEP_VALUE ? entry->value : new.value;
+        new.lease = act->flags & TABLE_KEEP_LEASE ? entry->lease : new.lease;
         table->size -= entry->name.size + entry->value.size;
     } else {
         memmove(entry + 1, entry, (table->entry_count++ - at) * sizeof(*entry));

@@ -156,7 +156,7 @@ struct table_op table_op_read(struct reader *in)
 struct slice table_sequential_name(uint64_t revision, uint8_t *into)
 {
     for (unsigned i = TABLE_SEQUENTIAL_SIZE; i-- > 0; revision >>= 4)
-        into[i] = (uint8_t) "0123456789abcdef"[revision & 15];
+        into[i] = (uint8_t)"0123456789abcdef"[revision & 15];
     return slice_of(into, TABLE_SEQUENTIAL_SIZE);
 }
 

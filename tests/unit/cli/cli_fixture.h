@@ -546,7 +546,7 @@ static inline void told_read(FILE *file, char *room, size_t size)
 /* Runs the tool with `in` and `err` as its standard input and error, and keeps its results. */
 static inline void tool_run(struct told *told, va_list words, int in, int err)
 {
-    char *argv[40] = {(char *)(uintptr_t) "gossamer"};
+    char *argv[40] = {(char *)(uintptr_t)"gossamer"};
     FILE *out = tmpfile();
     int argc = 1, use[3] = {in, fileno(out), err}, keep[3];
 

@@ -149,12 +149,15 @@ enum kind { FOR_ALL, BY_COOKIE, FOR_ONE, FORGETFUL, KINDS };
 
 /* What stands before max-age in Cache-Control. */
 static const char *const said[KINDS] = {
-    [FOR_ALL] = "public, ", [BY_COOKIE] = "", [FOR_ONE] = "private, ", [FORGETFUL] = "", /* it shows
-                                                                                            a page
-                                                                                            of the
-                                                                                            user all
-                                                                                            the same
-                                                                                          */
+    [FOR_ALL] = "public, ",
+    [BY_COOKIE] = "",
+    [FOR_ONE] = "private, ",
+    [FORGETFUL] = "", /* it shows
+                         a page
+                         of the
+                         user all
+                         the same
+                       */
 };
 
 struct request {

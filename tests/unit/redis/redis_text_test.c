@@ -8,7 +8,7 @@ TEST(test_bits)
     SAYS("BITJOINED k or a b", "$1 c");
     SAYS("BITJOINED k xor abc '' ABC", "$3    ");
     SAYS("BITJOINED k or ''", "$0 ");
-    assert_int_equal((uint8_t)call("BITJOINED k not a")[3], (uint8_t) ~'a');
+    assert_int_equal((uint8_t)call("BITJOINED k not a")[3], (uint8_t)~'a');
 }
 
 TEST(test_common)

@@ -64,7 +64,7 @@ static struct slice pick(const char *list)
 
 /* No string is a plain decimal, because unlike SQLite we read those as numbers. */
 #define MIXED                                                                                      \
-    "1;1.0;2;-3;0;2.5;1e2;-0.125;true;false;null;\"01\";\"\";\"a\";\"A\";\"2.5x\";\"é\";"         \
+    "1;1.0;2;-3;0;2.5;1e2;-0.125;true;false;null;\"01\";\"\";\"a\";\"A\";\"2.5x\";\"é\";"          \
     "\"\\u00e9\";"                                                                                 \
     "\"it's\";\"a\\\"b\\\\c\\n\";\"\\ud83d\\ude00\";9007199254740992;9007199254740993;[1, \"a\"];" \
     "9007199254740992.0;-9223372036854775807;1.8446744073709552e19;{ \"x\" : [ ] }"

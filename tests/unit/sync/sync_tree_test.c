@@ -96,7 +96,7 @@ TEST(test_the_root_is_over_what_is_shared)
     sync_tree_root(a, a->shared, one);
     sync_tree_root(b, b->shared, other);
     assert_memory_not_equal(one, other, sizeof(one));
-    a->shared[0] &= (uint8_t) ~(1u << 5);
+    a->shared[0] &= (uint8_t)~(1u << 5);
     sync_tree_root(a, a->shared, one);
     assert_memory_equal(one, other, sizeof(one));
     sync_delete(a);

@@ -57,7 +57,7 @@ static struct {
     uint8_t received[4096];
     size_t received_size;
     struct slice present; /* the row that the cluster has of the large collection */
-} * shared;
+} *shared;
 
 static void receive(int fd, struct slice rows)
 {

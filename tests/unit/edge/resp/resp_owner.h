@@ -16,7 +16,7 @@ struct owner {
     struct owner_key {
         char name[64];
         struct crdt_object object;
-    } * keys[OWNER_KEYS]; /* by hash */
+    } *keys[OWNER_KEYS]; /* by hash */
     uint64_t stamp;
     instant now;             /* when it answers */
     unsigned ops;            /* that commands have cost */
@@ -160,7 +160,7 @@ struct owner_keys {
     struct owner_undo {
         struct owner_undo *previous;
         struct crdt_object *object, before;
-    } * last, *mark;
+    } *last, *mark;
 };
 
 static inline enum status owner_keys_apply(void *context, struct slice key, struct slice steps,

@@ -30,7 +30,7 @@ TEST(test_many_keys_are_one_answer)
     for (unsigned i = 1; i < 3; i++) {
         assert_true(edge_conn_next(client.conn, &client.op, &slots[i]));
         assert_int_equal(client.op.kind, OP_DELETE);
-        assert_int_equal(client.op.key.data[0], (uint8_t) "abc"[i]);
+        assert_int_equal(client.op.key.data[0], (uint8_t)"abc"[i]);
     }
     assert_false(redis_ask(&client, "PING"));
     reply(&client, slots[2], &DELETED);

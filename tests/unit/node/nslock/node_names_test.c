@@ -3,10 +3,7 @@
 #include "log/node_log.h"
 #include "txn.h"
 
-#define NS                                                                                         \
-    {                                                                                              \
-        (const uint8_t *)LOCKS, sizeof(LOCKS) - 1                                                  \
-    }
+#define NS {(const uint8_t *)LOCKS, sizeof(LOCKS) - 1}
 
 static const struct op SNAPSHOT = {.kind = OP_LIST, .ns = NS, .list.is_snapshot = true};
 static const struct op COUNT = {

@@ -4,10 +4,7 @@
 #include "together_net.h"
 
 #define HOUR_MS 3600000
-#define NS                                                                                         \
-    {                                                                                              \
-        (const uint8_t *)LOCKS, sizeof(LOCKS) - 1                                                  \
-    }
+#define NS {(const uint8_t *)LOCKS, sizeof(LOCKS) - 1}
 
 static const struct op LIST = {.kind = OP_LIST, .ns = NS};
 static const struct op PROGRAM = {.kind = OP_UPDATE, .ns = NS, .kv.update = UPDATE_PROGRAM};
