@@ -34,7 +34,7 @@ expect<Uint8Array | null>(await binary.get("key"), Uint8Array.of(255));
 for (const untrusted of [otherCa, undefined]) {
   const refused = new Store("javascript", { peers: `https://127.0.0.1:${port}`, ca: untrusted, patience: 36e5 });
   const error: unknown = await refused.get("key").catch((reason) => reason);
-  expect(error instanceof GossamerError && error.status === 0 && /certificate$/.test(error.message), true);
+  expect(error instanceof GossamerError && error.status === 0 && /self-signed certificate/.test(error.message), true);
   expect((error as GossamerError).outcome, "not-stored");
 }
 const plain = new Store("javascript", { peers: `http://127.0.0.1:${port}` });

@@ -25,7 +25,7 @@ CHECK_BUILDS += $(SIM_CHECKED)
 # A mutant runs only briefly, so it is built for a short compilation and link.
 MUTANT_LINK := $(LLD) -s -no-pie -Wl,--build-id=none
 SIM_MUTANT_ENV = BUILD='$(BUILD)' CC='$(CC)' JOBS='$(JOBS)' \
-	FLAGS='$(filter-out -MMD -MP -g,$(COMMON)) $(filter-out -g1,$(FLAGS_release)) -Og -Isrc/node $(EDGE_INCLUDES)' \
+	FLAGS='$(filter-out -MMD -MP -g,$(COMMON)) $(filter-out -g1,$(FLAGS_release)) -Og -Isrc/node -Isrc/values/redis $(EDGE_INCLUDES)' \
 	LIBS='$(MUTANT_LINK) $(LIBS_core)'
 
 .PHONY: sim-check sim-meta sim-mutants sim-patches

@@ -13,7 +13,6 @@ import itertools
 import json
 import os
 import random
-import select
 import signal
 import subprocess
 import sys
@@ -75,13 +74,13 @@ class Cluster:
 
     def kill(self, peer: int, is_aimed: bool) -> None:
         """Few kills at random times tear the log, so most are aimed at a write."""
-        with open(f"{self.run}/peer-{peer}/pid") as file:
-            process = os.pidfd_open(int(file.read()))
+        path = f"{self.run}/peer-{peer}/pid"
+        with open(path) as file:
+            process = int(file.read())
         if is_aimed:
             self.await_write(peer)
-        signal.pidfd_send_signal(process, signal.SIGKILL)
-        select.select([process], [], [], LIMIT_S)
-        os.close(process)
+        os.kill(process, signal.SIGKILL)
+        subprocess.run(["pidwait", "--pidfile", path], timeout=LIMIT_S, check=False)
 
     def start(self, peer: int) -> None:
         self.call("bash", "-c", '. cluster-scripts/common.sh; start_peer "$1"', "-", str(peer))

@@ -3,7 +3,7 @@
 
 static struct message begin(uint32_t round, uint64_t layout)
 {
-    static const uint8_t root[SYNC_ROOT_SIZE] = "no such root";
+    static const uint8_t root[SYNC_ROOT_SIZE] = "wrong root";
 
     return (struct message){
         .kind = MESSAGE_AE_ROOT,
