@@ -29,7 +29,7 @@ fn main() -> RedisResult<()> {
         .invoke(&mut client)?;
     assert_eq!(sum, 10);
 
-    let keys: Vec<String> = client.scan_match("v*")?.collect();
+    let keys: Vec<String> = client.scan_match("v*")?.collect::<Result<_, _>>()?;
     assert_eq!(keys, ["visits"]);
     Ok(())
 }

@@ -1,6 +1,6 @@
 import java.util.List;
 import java.util.Map;
-import redis.clients.jedis.JedisPooled;
+import redis.clients.jedis.RedisClient;
 import redis.clients.jedis.params.SetParams;
 
 /** Jedis: a pool, a transaction, a hash, a sorted set, a queue. Usage: UseJedis PORT */
@@ -12,7 +12,7 @@ public class UseJedis {
     }
 
     public static void main(String[] args) {
-        try (var client = new JedisPooled("127.0.0.1", Integer.parseInt(args[0]))) {
+        try (var client = RedisClient.create("127.0.0.1", Integer.parseInt(args[0]))) {
             check(client.set("lock", "ann", SetParams.setParams().nx().ex(60)), "OK");
             try (var change = client.multi()) {
                 change.set("visits", "5");
