@@ -19,6 +19,7 @@
 #define HOLD_DOUBLINGS_MAX 4u
 #define REWINDS_MAX 2u /* a script that names keys after the time reads new ones in every run */
 #define ATTEMPTS_MAX 100u
+#define RETRIES_MAX 1u  /* of requests that have timed out without any effect */
 #define COMMIT_MS 2000u /* within which a commit has its locks, or fails */
 
 struct node_program *node_program_new(struct node *node, const struct op *op)
@@ -177,8 +178,7 @@ static void program_release(struct node *node, struct node_program *program)
         node_txn_release(node, txn);
 }
 
-/* Discards a run. The copies and the listings are kept: a new listing would wait for the locks that
- * the program holds. */
+/* Discards a run. The copies keep what has been loaded. */
 static void program_rewind(struct node *node, struct node_program *program)
 {
     node->value_type->abandon(&program->suspension);
@@ -319,6 +319,19 @@ static bool program_has_committed(const struct node_program *program, struct sli
     return true;
 }
 
+/* Takes the locked value of a key. A new listing would wait for the locks of the program itself, so
+ * the earlier ones are kept unless the key may have been created or deleted. */
+static void program_refresh(struct node *node, struct node_program *program,
+                            struct working_copy *copy)
+{
+    uint64_t revision = copy->revision;
+    bool existed = node_copy_exists(node, copy);
+
+    node_copy_refresh(node, copy, node_txn_vote(node, program->txn, copy->ns, copy->key));
+    if (existed ? !node_copy_exists(node, copy) : copy->revision != revision)
+        node_queries_clear(program);
+}
+
 /* After a conflict without locks, the same commit is sent again to take them. */
 static void program_committed(struct node *node, struct node_program *program,
                               const struct result *result)
@@ -326,6 +339,10 @@ static void program_committed(struct node *node, struct node_program *program,
     bool defers = false;
     void *value;
 
+    /* An owner that has just collected a key cannot tell whether it has seen the lock before. */
+    if (result->status == STATUS_DEADLINE && result->outcome == OUTCOME_NOT_STORED &&
+        result->took_ms < COMMIT_MS / 2 && program->retries++ < RETRIES_MAX)
+        return;
     if (result->status != STATUS_OK || result->value_count == 0) {
         program_fail(node, program, result, true);
     } else if (program_has_committed(program, result->values[0].body)) {
@@ -339,8 +356,7 @@ static void program_committed(struct node *node, struct node_program *program,
             struct working_copy *copy = value;
 
             if (copy->is_used)
-                node_copy_refresh(node, copy,
-                                  node_txn_vote(node, program->txn, copy->ns, copy->key));
+                program_refresh(node, program, copy);
             defers |= copy->state == COPY_DEFERRED;
         }
         if (defers) /* an earlier client needs the lock */
@@ -369,6 +385,9 @@ static void program_hear(struct node *node, const struct node_own_reply *reply)
         return;
     if (request.kind == REQUEST_COMMIT)
         program_committed(node, program, reply->result);
+    else if (request.kind == REQUEST_LOAD && reply->result->status == STATUS_DEADLINE &&
+             request.copy->retries++ < RETRIES_MAX) /* it may have waited for a series of locks */
+        list_push_back(&program->wanted, &request.copy->in_queue);
     else if (request.kind == REQUEST_QUERY ? reply->result->status != STATUS_OK
                                            : !node_copy_loaded(node, &request, reply->result))
         program_fail(node, program, reply->result, false);

@@ -396,6 +396,12 @@ static bool copy_put_value(struct node *node, struct working_copy *copy, struct 
     return edit_append(steps, &(struct edit_step){.kind = EDIT_IMPORT, .text = writer_done(&out)});
 }
 
+bool node_copy_exists(struct node *node, const struct working_copy *copy)
+{
+    copy_decode(copy->base, &node->object_b);
+    return !crdt_object_is_dead(&node->object_b, copy->program->wall_ms);
+}
+
 uint64_t node_copy_expiry(struct node *node, const struct working_copy *copy, bool of_part)
 {
     struct crdt_object *object = &node->object_b;
@@ -415,10 +421,8 @@ bool node_copy_commit_steps(struct node *node, struct working_copy *copy, struct
     const struct node_program *program = copy->program;
     int64_t revision = copy->is_outdated ? -1 : (int64_t)copy->revision;
     struct writer position = writer_local(TXN_TICKET_SIZE);
-    bool exists;
+    bool exists = node_copy_exists(node, copy);
 
-    copy_decode(copy->base, &node->object_b);
-    exists = !crdt_object_is_dead(&node->object_b, program->wall_ms);
     if (copy->ticket.number != 0)
         txn_ticket_put(&position, copy->ticket);
     if (!buffer_append(steps, position.data, position.size) ||

@@ -34,6 +34,7 @@ struct working_copy {
     struct buffer steps;            /* the writes of this run */
     struct map chunks;              /* name -> struct blob; NULL data while it is being read */
     size_t chunks_size, swept_size; /* bytes: now, and after the last sweep */
+    uint8_t retries;                /* of its load */
     bool is_used;                   /* this run has read it, or its lock is held */
     bool is_locked;                 /* its lock was taken before this run */
     bool is_outdated;               /* a chunk of `base` no longer exists */
@@ -89,7 +90,7 @@ struct node_program {
     bool is_edit;       /* the commit in flight is a single edit */
     uint64_t txn;       /* the transaction that holds locks for it; 0: none */
     instant release_at; /* when those are released if it is still waiting; 0: it is not */
-    uint32_t conflicts, rewinds, lost_chunks;
+    uint32_t conflicts, retries, rewinds, lost_chunks;
 };
 
 struct node_programs {
@@ -122,6 +123,8 @@ bool node_copy_loaded(struct node *node, const struct program_request *request,
                       const struct result *result);
 /* Takes the answers to the steps of node_copy_commit_steps, whose condition was false. */
 void node_copy_refresh(struct node *node, struct working_copy *copy, struct slice answers);
+/* Returns whether the key had a value when it was loaded. */
+bool node_copy_exists(struct node *node, const struct working_copy *copy);
 /* Returns when the value that was loaded expires, or with `of_part` the first of its parts does.
  * UINT64_MAX: never. */
 uint64_t node_copy_expiry(struct node *node, const struct working_copy *copy, bool of_part);

@@ -202,10 +202,12 @@ TEST(test_overwritten_values_do_not_count_for_the_size_of_a_commit)
 TEST(test_programs_that_list_keys_do_not_starve_each_other)
 {
     struct net *net = strong_net(3);
-    struct op op = script_program("redis.call('decr', 'a') redis.call('keys', 'a*') "
-                                  "return redis.call('incr', 'b')",
-                                  0);
+    const char *source =
+        "redis.call('decr', 'a') redis.call('keys', 'a*') return redis.call('incr', 'b')";
+    struct op op;
 
+    (void)run(net, 0, "redis.call('mset', 'a', 0, 'b', 0)");
+    op = script_program(source, 0);
     for (unsigned i = 0; i < 9; i++)
         (void)net_ask(net, i % 3, &op);
     net_run(net, 400);
