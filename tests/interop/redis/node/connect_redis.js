@@ -1,7 +1,8 @@
 // connect-redis: Express counts the requests of a visitor. Usage: connect_redis.js PORT
 const assert = require('node:assert');
 const { promisify } = require('node:util');
-const { RedisStore } = require('connect-redis');
+// The package exports only to `import`, which ignores NODE_PATH.
+const { RedisStore } = require(`${process.env.NODE_PATH}/connect-redis/dist/connect-redis.js`);
 const express = require('express');
 const session = require('express-session');
 const { createClient } = require('redis');

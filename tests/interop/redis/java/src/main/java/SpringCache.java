@@ -1,6 +1,7 @@
 import java.time.Duration;
 import org.springframework.data.redis.cache.RedisCacheConfiguration;
 import org.springframework.data.redis.cache.RedisCacheManager;
+import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 /** Spring's cache as @Cacheable and @CacheEvict use it. Usage: SpringCache PORT */
@@ -16,7 +17,9 @@ public class SpringCache {
         factory.afterPropertiesSet();
         factory.start();
         var settings = RedisCacheConfiguration.defaultCacheConfig().entryTtl(Duration.ofMinutes(5));
-        var manager = RedisCacheManager.builder(factory).cacheDefaults(settings).build();
+        // By default a write returns before it is done, so the next read could miss it.
+        var writer = RedisCacheWriter.create(factory, options -> options.immediateWrites());
+        var manager = RedisCacheManager.builder(writer).cacheDefaults(settings).build();
         manager.afterPropertiesSet();
         var cache = manager.getCache("books");
         cache.put("a", "one");
