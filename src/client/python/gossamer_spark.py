@@ -27,12 +27,14 @@ INTEGER_BITS = {"byte": 8, "short": 16, "integer": 32, "long": 64}
 TYPE_NAMES = {"string", "binary", "boolean", "double", *INTEGER_BITS}
 
 # Lists each field with each kind of value that it has. A value that is not an object yields a row
-# with a kind but no field, and an empty object yields a row with neither.
+# with a kind but no field, and an empty object yields a row with neither. Reading the atom of an
+# integer beyond 64 bits is an error, so its digits are checked first.
 SCHEMA_MAP = """
 SELECT DISTINCT typeof(d.key) = 'blob' AS binary_key, typeof(d.value) = 'blob' AS binary_value,
     f.key AS field,
     CASE WHEN f.type IN ('true', 'false') THEN 'boolean'
-         WHEN f.type = 'integer' AND typeof(f.atom) != 'integer' THEN 'huge'
+         WHEN f.type = 'integer' AND instr(f.key, '"') = 0
+             AND typeof(CAST(d.value -> f.fullkey AS numeric)) = 'real' THEN 'huge'
          WHEN f.type = 'real' AND abs(f.atom) = 9e999 THEN 'huge'
          WHEN f.type = 'integer' AND f.atom NOT BETWEEN -(1 << 53) AND 1 << 53 THEN 'long'
          ELSE f.type END AS kind
