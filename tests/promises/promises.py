@@ -78,6 +78,7 @@ class Peer:
 
     def connect(self, port: int) -> socket.socket:
         link = socket.create_connection(("127.0.0.1", port), timeout=PATIENCE)
+        link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # as http.client does
         if not self.ca:
             return link
         context = ssl.create_default_context(cafile=self.ca)
