@@ -101,8 +101,6 @@ void sync_use(struct sync *sync, uint32_t partitions);
  * row, `after` all zero for a dropped one. Called when a commit is reported. */
 void sync_change(struct sync *sync, uint32_t partition, uint64_t position,
                  const struct hash16 *before, const struct hash16 *after);
-/* sync_prefetch starts to load what a write to the partition needs into the CPU cache. */
-void sync_prefetch(const struct sync *sync, uint32_t partition);
 /* sync_reset forgets all fingerprints: the store was reopened and will be counted again. Running
  * rounds end with CLOSED. */
 void sync_reset(struct sync *sync);

@@ -206,13 +206,6 @@ void sync_change(struct sync *sync, uint32_t partition, uint64_t position,
     sync->version++;
 }
 
-void sync_prefetch(const struct sync *sync, uint32_t partition)
-{
-    __builtin_prefetch(&sync->sums[partition]);
-    __builtin_prefetch(&sync->numbers[partition]);
-    __builtin_prefetch(&sync->stables[partition].newer);
-}
-
 void sync_count_begin(struct sync *sync)
 {
     sync->count = (struct sync_sum){.count = 0};
