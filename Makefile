@@ -92,8 +92,7 @@ UNIT_asan := -O0
 UNIT_release := -O0 -U_FORTIFY_SOURCE
 # Tests are many programs, and lld links one in a third of the time. make keeps the other cores busy.
 LLD := $(if $(shell $(CC) -fuse-ld=lld -Wl,--version 2>/dev/null),-fuse-ld=lld -Xlinker --threads=1 -Xlinker -O0)
-LINK_asan := -Wl,--as-needed -fsanitize=address,undefined
-ASAN_LINK = $(LLD)
+LINK_asan := $(LLD) -Wl,--as-needed -fsanitize=address,undefined
 is_sanitized = $(findstring -fsanitize=,$(FLAGS_$(1)))
 # The functions of base are small and everywhere, so gcc optimises the programs across files. `make LTO=`
 # makes them of the ordinary objects, for quick links.
@@ -253,7 +252,7 @@ $(BUILD)/$(1)/%.list: FORCE
 
 # $$(call link_$(1),libraries) links everything the rule names.
 link_$(1) = @mkdir -p $$(@D) && echo "  LINK  $$@" && \
-	$$(CC_$(1)) $$(LINK_$(1)) $(if $(call is_sanitized,$(1)),$$(ASAN_LINK)) $$(filter %.o,$$^) $$(filter %.a,$$^) -o $$@ $$(1)
+	$$(CC_$(1)) $$(LINK_$(1)) $$(filter %.o,$$^) $$(filter %.a,$$^) -o $$@ $$(1)
 
 $(BUILD)/$(1)/gossamerd: $(BUILD)/$(1)/obj/src/gossamerd.o $(BUILD)/$(1)/libhost.a $(BUILD)/$(1)/libcore.a
 	$$(call link_$(1),$$(ROCKSDB_$(1)) $(LIBS_host))

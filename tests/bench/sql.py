@@ -117,7 +117,7 @@ def is_same(rows: Rows, expected: Rows) -> bool:
             return bool(cell == other)
         return isinstance(cell, int | float) and math.isclose(cell, other, rel_tol=1e-9)
     return [len(row) for row in rows] == [len(row) for row in expected] and all(
-        map(is_same_cell, itertools.chain(*rows), itertools.chain(*expected), strict=False))
+        map(is_same_cell, itertools.chain(*rows), itertools.chain(*expected), strict=True))
 
 
 @contextmanager

@@ -25,7 +25,7 @@ FUZZ_LEN := 4096
 CC_fuzz = $(ASAN_CC)
 FLAGS_fuzz := -O1 -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all \
 	-fno-omit-frame-pointer
-LINK_fuzz := -fuse-ld=lld -fsanitize=fuzzer,address,undefined
+LINK_fuzz := $(LLD) -fsanitize=fuzzer,address,undefined
 $(eval $(call flavor_rules,fuzz))
 
 FUZZ_PROGRAMS := $(FUZZ_TARGETS:%=$(BUILD)/fuzz/%_fuzz)

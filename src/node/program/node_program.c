@@ -339,7 +339,8 @@ static void program_committed(struct node *node, struct node_program *program,
     bool defers = false;
     void *value;
 
-    /* An owner that has just collected a key cannot tell whether it has seen the lock before. */
+    /* A lock fails at once if its key was just collected, because the owner can then no longer
+     * detect a duplicate request. Returning here sends the commit again. */
     if (result->status == STATUS_DEADLINE && result->outcome == OUTCOME_NOT_STORED &&
         result->took_ms < COMMIT_MS / 2 && program->retries++ < RETRIES_MAX)
         return;
