@@ -147,6 +147,7 @@ struct route {
     bool is_https;            /* the cluster obtains a certificate for `host`, an exact DNS name */
     bool redirects_to_https;  /* requests without TLS are redirected to HTTPS */
     bool allows_http;         /* they are not, even if another route of the host redirects */
+    bool is_public;           /* it inherits no users and no networks from other routes */
     bool strips_prefix;       /* `path` is removed from the request before it is forwarded */
     bool compresses;          /* responses are compressed if the client accepts that */
     uint16_t https_port;      /* the port in that redirect; 0: the port of proxy.tls_listen */
@@ -334,6 +335,44 @@ uint32_t catalog_first(const struct catalog *catalog, struct slice name);
 /* catalog_routes and catalog_route walk the routes by service, then by id. */
 uint32_t catalog_routes(const struct catalog *catalog);
 const struct catalog_instance *catalog_route(const struct catalog *catalog, uint32_t index);
+
+/* The rules that a route inherits unless it has its own. Those before HTTPS control access. */
+enum route_rule {
+    ROUTE_RULE_USERS,
+    ROUTE_RULE_ALLOW,
+    ROUTE_RULE_DENY,
+    ROUTE_RULE_HTTPS,
+    ROUTE_RULES
+};
+
+/* A route, and the routes from which it inherits. */
+struct route_node {
+    struct slice id;
+    struct route route;                         /* as stored, but its host has no trailing dot */
+    struct slice path;                          /* route.path, normalized */
+    uint64_t rank;                              /* route_rank */
+    const struct route_node *from[ROUTE_RULES]; /* NULL: it does not inherit this rule */
+};
+
+/* All routes, with the most specific first. */
+struct route_tree {
+    uint32_t count;
+    struct route_node nodes[];
+};
+
+/* route_tree_new returns the routes of a catalog, which may be NULL. Unless `id` is empty, the tree
+ * shows them after the route with that id has become `changed`, or has been removed if that is
+ * NULL. It points into its arguments, and the caller frees it. NULL: no memory. */
+struct route_tree *route_tree_new(const struct catalog *catalog, struct slice id,
+                                  const struct route *changed);
+/* route_tree_find returns the route with an id, or NULL. */
+const struct route_node *route_tree_find(const struct route_tree *tree, struct slice id);
+/* route_inherit returns a route with the rules that it inherits filled in. */
+struct route route_inherit(const struct route_node *node);
+/* route_has_rule returns whether a route has a rule of its own. */
+bool route_has_rule(const struct route *route, enum route_rule rule);
+/* route_rank orders the routes that match a request: the one with the greatest rank serves it. */
+uint64_t route_rank(struct slice host, struct slice path);
 
 /* A node record is a registration that describes a home instead of a service. Its checks count
  * towards the health of all instances of that home. It is not among the instances. If it has an

@@ -248,7 +248,7 @@ static const struct cli_command commands[] = {
          OPTION(REDIRECT_STATUS) | OPTION(STRIP_PREFIX) | OPTION(COMPRESS) |
          OPTION(REQUEST_HEADER) | OPTION(MAX_BODY) | OPTION(RESPONSE_TIMEOUT) |
          OPTION(CONNECT_TIMEOUT) | OPTION(BACKEND_HTTP2) | OPTION(BACKEND_TLS) |
-         OPTION(BACKEND_NAME) | OPTION(BACKEND_CA),
+         OPTION(BACKEND_NAME) | OPTION(BACKEND_CA) | OPTION(PUBLIC),
      1, 2, cli_route_add},
     {"route rm", "ID", "remove a route", "gossamer route rm shop.example-api", 0, 1, 1,
      cli_route_remove},

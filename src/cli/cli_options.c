@@ -151,6 +151,8 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
     [OPTION_ALLOW] = {"allow", 0, "NETWORK,...",
                       "accept only clients in these networks (repeatable)"},
     [OPTION_DENY] = {"deny", 0, "NETWORK,...", "refuse clients in these networks (repeatable)"},
+    [OPTION_PUBLIC] = {"public", 0, NULL,
+                       "do not inherit passwords and address lists from the routes above"},
     [OPTION_MAX_BODY] = {"max-body", 0, "SIZE",
                          "refuse request bodies above this size, such as 10MB"},
     [OPTION_RESPONSE_TIMEOUT] = {"response-timeout", 0, "TIME",

@@ -88,6 +88,7 @@ enum cli_option {
     OPTION_BASIC_AUTH,
     OPTION_ALLOW,
     OPTION_DENY,
+    OPTION_PUBLIC,
     OPTION_MAX_BODY,
     OPTION_RESPONSE_TIMEOUT,
     OPTION_CONNECT_TIMEOUT,
@@ -463,6 +464,9 @@ void cli_route_warn_https(const struct cli *cli, const char *host);
 int cli_route_user_add(json_t *users, struct slice entry);
 /* cli_route_option_field returns the names of those fields by index, and NULL after the last. */
 const char *cli_route_option_field(unsigned index);
+/* cli_route_rank returns the route_rank of a route. Storing routes in ascending order of it ensures
+ * that none is active before the access rules that it inherits. */
+uint64_t cli_route_rank(const json_t *route);
 
 /* --- times (cli_time.c) */
 

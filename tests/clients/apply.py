@@ -187,6 +187,18 @@ def test_options_and_passwords(p):
     assert p.apply(text % json.dumps(route["basic_auth"]["ann"])) == set()
 
 
+def test_a_file_opens_a_path_only_with_public(p):
+    text = """
+        routes:
+          - {host: in.example, path: /a, service: a}
+          - {host: in.example, path: /b, service: a, public: true}
+          - {host: in.example, service: a, allow: [10.0.0.0/8]}"""
+    assert len(p.apply(text)) == 3 and p.apply(text) == set()
+    assert [fetch(p.port, "in.example", path)[0] for path in ("/a", "/b")] == [403, 503]
+    p.apply("routes: [{host: last.example, service: a}]", "--prune")
+    assert set(p.routes()) == {"last.example"}
+
+
 def test_only_prune_removes_and_it_keeps_data(p):
     p.apply(EXAMPLE)
     assert p.api("/v1/kv/sessions/key", "PUT", "value")[0] < 300

@@ -699,6 +699,21 @@ def routes(peer):
     return {route["host"]: route for route in peer.tool("routes")["routes"]}
 
 
+def test_routes_are_restored_after_those_that_they_inherit_from(a, _):
+    folder = a.directory("inherited")
+    with contextlib.ExitStack() as stack:
+        old, new = (Peer(stack, folder / name) for name in ("old", "new"))
+        for name, route in {"any": {"host": "*", "service": "a", "allow": ["10.0.0.0/8"]},
+                            "root": {"host": "x.example", "service": "z"},
+                            "open": {"host": "x.example", "path": "/api", "service": "b"},
+                            "heir": {"host": "y.example", "path": "/api", "service": "b"}}.items():
+            old.api("PUT", f"/v1/routes/{name}", json.dumps(route))
+        old.tool("backup", archive := folder / "plain")
+        new.tool("restore", archive)
+        assert new.tool("routes") == old.tool("routes")
+        assert routes(new)["y.example"]["inherited"] == {"allow": "any"}
+
+
 def test_an_archive_without_a_key_has_no_secrets(a, _):
     folder = a.directory("secrets")
     (site := a.directory("site") / "index.html").write_text("private")

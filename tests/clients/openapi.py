@@ -317,6 +317,9 @@ def services(call: Checker) -> None:
         "basic_auth": {"ann": f"$argon2id$v=19$m=19456,t=2,p=1${'A' * 22}${'A' * 43}"},
         "backend_tls": True, "backend_http2": True, "backend_name": "shop.internal",
         "backend_ca": certificates(call)})
+    call("PUT /v1/routes/heir", {"service": "shop", "host": "secure.example", "path": "/api/a"})
+    call("PUT /v1/routes/public", {"service": "shop", "host": "secure.example", "path": "/api/b",
+                                   "public": True})
     call("PUT /v1/routes/moved", {"host": "old.example", "redirect": "https://new.example",
                                   "redirect_status": 301})
     for _ in range(2):

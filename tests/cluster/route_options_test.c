@@ -291,24 +291,50 @@ TEST(test_all_paths_of_a_host_redirect_to_https)
     expect("status p.test /; status p.test /late", "<200><200>");
 }
 
-TEST(test_a_new_route_opens_a_protected_path_only_on_request)
+TEST(test_a_route_inherits_access_rules_in_either_order)
 {
-    run("tool route add n.test web --basic-auth ann:x && "
-        "tool route add '*.m.test' web --allow 10.0.0.0/8");
-    expect("tool route add n.test web --path /login --rate 9/s", "protects this path");
-    expect("tool route add a.m.test web --compress", "protects this path");
-    expect("tool curl /v1/routes/x -X PUT --data '{\"host\":\"n.test\",\"path\":\"/login\","
-           "\"service\":\"web\"}'",
-           "protects this path");
-    expect("status n.test /login; status a.m.test /", "<401><403>");
-    run("tool route add n.test web --path /open --unset basic-auth && "
+    run("tool route add n.test web --path /text --cache 8MB && get n.test /text >/dev/null && "
+        "tool route add n.test web --basic-auth ann:x --deny 127.0.0.3");
+    expect("status n.test /text; status n.test /text -u ann:x --interface 127.0.0.3", "<401><403>");
+    expect("headers n.test /text -u ann:x", "gossamer; hit");
+    expect("headers n.test /text -u ann:x | grep ^cache-control", "private");
+    run("tool route add n.test web --path /late");
+    expect("status n.test /late; status n.test /late -u ann:x", "<401><200>");
+    expect("tool routes | grep ^n.test-late", "basic_auth(n.test),deny(n.test)");
+    expect("tool curl /v1/routes/n.test-late",
+           "\"inherited\":{\"basic_auth\":\"n.test\",\"deny\":\"n.test\"}");
+    run("tool route add n.test web --path /open --public && "
         "tool route add n.test web --path /open --compress && "
         "tool route add n.test web --path /open/more");
-    expect("status n.test /open; status n.test /open/more", "<200><200>");
-    expect("tool route add n.test web --path /open --basic-auth ann:x",
-           "/open/more has a route of its own without basic_auth");
-    run("tool route add o.test web --path /admin --basic-auth ann:x");
-    expect("tool route add o.test web --path /Admin/users", "protects this path");
+    expect("status n.test /open; status n.test /open/more --interface 127.0.0.3", "<200><200>");
+    run("tool route add n.test web --path /open --unset public");
+    expect("status n.test /open; status n.test /open/more", "<401><401>");
+}
+
+TEST(test_an_inherited_rule_ends_only_on_request)
+{
+    run("tool route add o.test web --path /a && tool route add o.test web --basic-auth ann:x");
+    expect("tool route rm o.test", "\"o.test-a\" would lose the `basic_auth`");
+    expect("tool route add moved.test web --id o.test", "would lose");
+    expect("tool route add moved.test web --id o.test --reset-options --public", "would lose");
+    run("tool route add '*.m.test' web --allow 10.0.0.0/8 && tool route add a.m.test web && "
+        "tool route add b.m.test web --path /b");
+    expect("tool route add '*.m.test' other", "would lose the `allow`");
+    expect("tool route add a.m.test other", "would lose the `allow`");
+    expect("tool route add b.m.test other", "would lose the `allow`");
+    expect("status o.test /a; status a.m.test /; status b.m.test /b", "<401><403><403>");
+    run("tool route add o.test web --unset basic-auth && tool route rm o.test && "
+        "tool route add b.m.test other --public");
+    expect("status o.test /a; status b.m.test /b", "<200><200>");
+}
+
+TEST(test_a_route_inherits_from_a_site)
+{
+    run("mkdir team && echo one >team/index.html && tool route add v.test web --path /api && "
+        "tool site deploy team v.test --basic-auth ann:x");
+    expect("status v.test /api; status v.test /api -u ann:x", "<401><200>");
+    expect("tool site rm v.test --yes", "would lose");
+    expect("status v.test /api; get v.test / -u ann:x", "<401>one");
 }
 
 TEST(test_adding_an_instance_again_keeps_its_options)

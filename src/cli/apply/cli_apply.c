@@ -1,6 +1,7 @@
 /* cli_apply.c: the command `gossamer apply FILE`. */
 #include "cli_apply.h"
 
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "catalog.h"
@@ -82,35 +83,78 @@ static int apply_run_route(const struct apply *apply, const struct apply_entry *
     return code;
 }
 
-/* Namespaces come first, because their changes are the most likely to be refused. Existing routes
- * come before new ones, which may take over their hosts. Removals come last. */
-static unsigned apply_phase(const struct apply_entry *entry)
+/* Returns whether an entry takes an access rule from its route. */
+static bool apply_lifts_rule(const struct apply_entry *entry)
 {
-    return entry->kind == APPLY_NAMESPACE ? 0 : !entry->after ? 3 : entry->before ? 1 : 2;
+    static const char *const rules[] = {APPLY_USERS, "allow", "deny"};
+
+    for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
+        if (json_object_get(entry->before, rules[i]) && !json_object_get(entry->after, rules[i]))
+            return true;
+    return cli_is_true(entry->after, "public") && !cli_is_true(entry->before, "public");
 }
 
-static int apply_run(const struct apply *apply, size_t total)
+/* Namespaces come first, because their changes are the most likely to be refused. Existing routes
+ * come before new ones, which may take over their hosts. An access rule is lifted only after the
+ * rules that replace it exist. Removals come last. */
+static unsigned apply_phase(const struct apply_entry *entry)
 {
-    size_t done = 0;
+    return entry->kind == APPLY_NAMESPACE ? 0
+           : !entry->after                ? 4
+           : apply_lifts_rule(entry)      ? 3
+           : entry->before                ? 1
+                                          : 2;
+}
 
-    for (unsigned phase = 0; phase <= 3; phase++)
-        array_each (const struct apply_entry, entry, apply->entries, apply->count) {
-            int code;
+/* A route is stored after the routes from which it inherits, and removed before them. */
+static uint64_t apply_rank(const struct apply_entry *entry)
+{
+    return entry->after ? cli_route_rank(entry->after) : ~cli_route_rank(entry->before);
+}
 
-            if (apply_phase(entry) != phase || !cli_apply_is_change(entry))
-                continue;
-            code = entry->kind == APPLY_NAMESPACE ? cli_apply_namespace_run(apply, entry)
-                   : entry->after                 ? apply_run_route(apply, entry)
-                                                  : cli_apply_route_remove(apply, entry->id);
-            if (code != CLI_DONE)
-                return cli_fail(done > 0 ? CLI_PARTIAL : code,
-                                "fix the cause, and run the command again to continue",
-                                "stopped at the %s %s, after %zu of %zu changes",
-                                cli_apply_kind(entry), entry->name, done, total);
-            done++;
-        }
-    fprintf(stderr, "applied %zu change%s\n", total, total == 1 ? "" : "s");
-    return CLI_DONE;
+/* Compares pointers to entries. Equal ones keep the order of the file. */
+static int apply_compare(const void *a, const void *b)
+{
+    const struct apply_entry *one = *(const struct apply_entry *const *)a;
+    const struct apply_entry *other = *(const struct apply_entry *const *)b;
+
+    if (apply_phase(one) != apply_phase(other))
+        return apply_phase(one) < apply_phase(other) ? -1 : 1;
+    if (apply_rank(one) != apply_rank(other))
+        return apply_rank(one) < apply_rank(other) ? -1 : 1;
+    return (one > other) - (one < other);
+}
+
+static int apply_run_entry(const struct apply *apply, const struct apply_entry *entry)
+{
+    return entry->kind == APPLY_NAMESPACE ? cli_apply_namespace_run(apply, entry)
+           : entry->after                 ? apply_run_route(apply, entry)
+                                          : cli_apply_route_remove(apply, entry->id);
+}
+
+static int apply_run(const struct apply *apply)
+{
+    const struct apply_entry **changes = calloc(apply->count, sizeof(*changes));
+    size_t total = 0, done = 0;
+    int code = CLI_DONE;
+
+    if (!changes)
+        return cli_out_of_memory();
+    array_each (const struct apply_entry, entry, apply->entries, apply->count)
+        if (cli_apply_is_change(entry))
+            changes[total++] = entry;
+    qsort(changes, total, sizeof(*changes), apply_compare);
+    while (done < total && (code = apply_run_entry(apply, changes[done])) == CLI_DONE)
+        done++;
+    if (code == CLI_DONE)
+        fprintf(stderr, "applied %zu change%s\n", total, total == 1 ? "" : "s");
+    else
+        code = cli_fail(done > 0 ? CLI_PARTIAL : code,
+                        "fix the cause, and run the command again to continue",
+                        "stopped at the %s %s, after %zu of %zu changes",
+                        cli_apply_kind(changes[done]), changes[done]->name, done, total);
+    free(changes);
+    return code;
 }
 
 static int apply_finish(const struct apply *apply, bool is_json)
@@ -130,7 +174,7 @@ static int apply_finish(const struct apply *apply, bool is_json)
         code =
             cli_consent(apply->cli, "This will make %zu change%s.", total, total == 1 ? "" : "s");
     if (applies && code == CLI_DONE)
-        code = apply_run(apply, total);
+        code = apply_run(apply);
     if (is_json && code == CLI_DONE)
         code = cli_put_json(json_pack("{s:O, s:b}", "changes", changes, "applied", applies));
     return code;

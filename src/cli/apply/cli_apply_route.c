@@ -55,8 +55,10 @@ int cli_apply_routes_read(struct apply *apply)
     if (code == CLI_DONE && !json_is_array(json_object_get(json, "routes")))
         code = cli_not_a_peer("the response is not a list of routes");
     apply->routes = json_object();
-    json_array_foreach (json_object_get(json, "routes"), at, route)
+    json_array_foreach (json_object_get(json, "routes"), at, route) {
+        (void)json_object_del(route, "inherited"); /* it is not a setting */
         (void)json_object_set(apply->routes, cli_file_text(route, "id"), route);
+    }
     return code;
 }
 
@@ -185,26 +187,12 @@ int cli_apply_route_check(const struct apply *apply, const struct apply_entry *e
 
 /* --- changing */
 
-/* A file that has an access rule in one entry and not in another opens that path on purpose. */
-static void route_name_access_rules(const struct apply *apply, json_t *fields)
-{
-    static const char *const rules[] = {"basic_auth", "allow", "deny"};
-
-    array_each (const struct apply_entry, other, apply->entries, apply->count)
-        for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
-            if ((json_object_get(other->after, rules[i]) ||
-                 json_object_get(other->before, rules[i])) &&
-                !json_object_get(fields, rules[i]))
-                (void)json_object_set_new(fields, rules[i], json_null());
-}
-
 int cli_apply_route_put(const struct apply *apply, const struct apply_entry *entry)
 {
     char url[CLI_URL_MAX];
     cli_reply_auto reply = {0};
     int code;
 
-    route_name_access_rules(apply, entry->fields);
     cli_url(url, "/v1/routes/", slice_text(entry->id));
     code = cli_ask_with_json(apply->cli, "PUT", url, entry->fields, &reply);
     if (code == CLI_DONE && reply.status >= 300)

@@ -9,13 +9,14 @@
 
 #define COLUMNS_USUAL 8u /* of routes; the others are for -o wide */
 
-/* Adds the member "options" to each route: the names of its options, such as "https,compress". */
+/* Adds the member "options" to each route: the names of its options, such as "https,compress". An
+ * inherited one is followed by its source, as in "basic_auth(shop.example)". */
 static void routes_summarize(const json_t *routes)
 {
     for (size_t at = 0; at < json_array_size(routes); at++) {
-        json_t *route = json_array_get(routes, at);
+        json_t *route = json_array_get(routes, at), *source;
         const char *field, *last = "";
-        char names[512] = "";
+        char names[1024] = "";
 
         for (unsigned i = 0; (field = cli_route_option_field(i)); last = field, i++) {
             const json_t *value = json_object_get(route, field);
@@ -24,6 +25,10 @@ static void routes_summarize(const json_t *routes)
                 (void)snprintf(names + strlen(names), sizeof(names) - strlen(names), "%s%s",
                                names[0] ? "," : "", field);
         }
+        json_object_foreach (json_object_get(route, "inherited"), field, source)
+            (void)snprintf(names + strlen(names), sizeof(names) - strlen(names), "%s%s(%s)",
+                           names[0] ? "," : "", field,
+                           json_is_string(source) ? json_string_value(source) : "");
         if (names[0])
             (void)json_object_set_new(route, "options", json_string(names));
     }
@@ -239,30 +244,6 @@ static void route_warn(const struct cli *cli, const json_t *before)
                 service, service);
 }
 
-/* Names the routes below this one that lack an access rule that it has just received. Refusing the
- * rule would leave more open, and those routes may be public on purpose. */
-static void route_warn_open(const struct cli *cli, const json_t *routes, const json_t *body)
-{
-    static const char *const rules[] = {"basic_auth", "allow", "deny"};
-    const char *path = cli->options[OPTION_PATH] ? cli->options[OPTION_PATH] : "/";
-    const json_t *route;
-    size_t at;
-
-    json_array_foreach (routes, at, route) {
-        if (route_is_same(cli, route) ||
-            strcasecmp(CLI_TEXT(route, "host"), cli->arguments[0]) != 0 ||
-            !route_path_matches(slice_text(path), slice_text(CLI_TEXT(route, "path"))))
-            continue;
-        for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++) {
-            const json_t *given = json_object_get(body, rules[i]);
-
-            if (given && !json_is_null(given) && !json_object_get(route, rules[i]))
-                fprintf(stderr, "warning: %s has a route of its own without %s, so it stays open\n",
-                        CLI_TEXT(route, "path"), rules[i]);
-        }
-    }
-}
-
 static int route_check_arguments(const struct cli *cli)
 {
     bool is_redirect = cli->options[OPTION_REDIRECT] != NULL;
@@ -321,7 +302,6 @@ int cli_route_add(struct cli *cli)
     if (code == CLI_DONE) {
         route_warn(cli, route_named(routes, (const char *)id.data));
         route_warn_port(cli);
-        route_warn_open(cli, routes, body);
     }
     return code;
 }

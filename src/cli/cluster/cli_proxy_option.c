@@ -31,6 +31,7 @@ static const struct route_flag {
     {"basic_auth", OPTION_BASIC_AUTH, FLAG_LIST},
     {"allow", OPTION_ALLOW, FLAG_LIST},
     {"deny", OPTION_DENY, FLAG_LIST},
+    {"public", OPTION_PUBLIC, FLAG_TRUE},
     {"max_body_bytes", OPTION_MAX_BODY, FLAG_SIZE},
     {"response_timeout_ms", OPTION_RESPONSE_TIMEOUT, FLAG_TIME},
     {"connect_timeout_ms", OPTION_CONNECT_TIMEOUT, FLAG_TIME},
@@ -57,6 +58,13 @@ static const struct route_flag {
 const char *cli_route_option_field(unsigned index)
 {
     return route_flags[index].option != OPTION_STICKY ? route_flags[index].field : NULL;
+}
+
+uint64_t cli_route_rank(const json_t *route)
+{
+    const char *host = cli_string(route, "host"), *path = cli_string(route, "path");
+
+    return route_rank(slice_text(host ? host : ""), slice_text(path ? path : ""));
 }
 
 /* --- repeatable flags. Each function adds one value to an object or array. */

@@ -179,6 +179,7 @@ static int route_make(struct site *site, const char *deployment, json_t **route)
 
     *route = fields ? json_copy(fields) : json_pack("{s:s}", "host", site->host);
     (void)json_object_del(*route, "id");
+    (void)json_object_del(*route, "inherited");
     if (code == CLI_DONE && (!route_apply_options(site, *route) ||
                              json_object_set_new(*route, "deployment", json_string(deployment))))
         code = cli_out_of_memory();

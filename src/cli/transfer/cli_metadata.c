@@ -280,10 +280,23 @@ static void metadata_spare_namesakes(const json_t *saved, const json_t *apps)
                     CLI_TEXT(app, "name"));
 }
 
-/* A route below a protected one must state its own access rules, even if it has none. */
+/* Sorts routes so that each is restored after those from which it inherits access rules. */
+static void metadata_sort_routes(json_t *routes)
+{
+    for (size_t at = 1; at < json_array_size(routes); at++) {
+        json_t *route = json_array_get(routes, at);
+        uint64_t rank = cli_route_rank(route);
+        size_t to = at;
+
+        while (to > 0 && cli_route_rank(json_array_get(routes, to - 1)) > rank)
+            to--;
+        if (json_array_insert(routes, to, route) == 0)
+            (void)json_array_remove(routes, at + 1);
+    }
+}
+
 static void restore_route(struct metadata *job, json_t *item)
 {
-    static const char *const access[] = {"basic_auth", "allow", "deny"};
     char path[CLI_URL_MAX];
 
     if (!metadata_may_write(job, "id", item) ||
@@ -292,9 +305,6 @@ static void restore_route(struct metadata *job, json_t *item)
     cli_url(path, "/v1/routes/", slice_text(CLI_TEXT(item, "id")));
     (void)json_object_del(item, "id");
     (void)json_object_del(item, "redacted");
-    for (size_t i = 0; i < sizeof(access) / sizeof(*access); i++)
-        if (!json_object_get(item, access[i]) && !json_object_get(item, "tcp"))
-            (void)json_object_set_new(item, access[i], json_null());
     if (json_object_get(item, "redirect"))
         (void)json_object_del(item, "service");
     metadata_send(job, &(struct cli_request){.method = "PUT", .path = path, .json = item}, path);
@@ -454,6 +464,7 @@ int cli_metadata_restore(const struct cli *cli, const json_t *saved, bool gives_
     struct metadata job = {.cli = cli};
     int code = CLI_DONE;
 
+    metadata_sort_routes(json_object_get(saved, "routes"));
     for (const struct metadata_list *list = lists;
          json_object_size(saved) > 0 && code == CLI_DONE && list < lists + LISTS; list++) {
         json_t *own = NULL;

@@ -2,6 +2,8 @@
  * the catalog of services, so every peer has them. */
 #include "edge_api_impl.h"
 
+#include <stdlib.h>
+
 #include "catalog.h"
 
 #define ROUTE_TEXT_MAX 255  /* bytes of a host, a path and the name of a field */
@@ -9,6 +11,99 @@
 #define CACHE_MAX (INT64_C(1) << 40)
 #define SITE_CACHE (64u << 20) /* bytes, unless the route of a site sets cache_bytes */
 #define RATE_MAX 1000000
+
+/* --- inherited rules */
+
+static const char *const proxy_rule_fields[ROUTE_RULES] = {[ROUTE_RULE_USERS] = "basic_auth",
+                                                           [ROUTE_RULE_ALLOW] = "allow",
+                                                           [ROUTE_RULE_DENY] = "deny",
+                                                           [ROUTE_RULE_HTTPS] = "https_redirect"};
+
+static bool proxy_is_same_match(const struct route_node *one, const struct route_node *other)
+{
+    return one && other && slice_equal(one->route.host, other->route.host) &&
+           slice_equal(one->path, other->path);
+}
+
+/* Returns whether the change of a route from `old` to `new` asks to lift a rule for the routes
+ * below it. Either is NULL if the route does not exist. */
+static bool proxy_is_lifted(const struct route_node *old, const struct route_node *new,
+                            enum route_rule rule)
+{
+    if (old && route_has_rule(&old->route, rule))
+        return proxy_is_same_match(old, new) && !route_has_rule(&new->route, rule);
+    return new && new->route.is_public;
+}
+
+/* Returns whether a route lost a rule that it inherited, other than to the rule of `changed`. */
+static bool proxy_loses_rule(const struct route_node *node, const struct route_tree *after,
+                             const struct route_node *changed, enum route_rule rule)
+{
+    const struct route_node *now = node->from[rule] ? route_tree_find(after, node->id) : NULL;
+    const struct route_node *from = now ? now->from[rule] : NULL;
+
+    return proxy_is_same_match(node, now) && !route_has_rule(&now->route, rule) &&
+           !(from && (from == changed || slice_equal(from->id, node->from[rule]->id)));
+}
+
+/* Refuses a change of the route `id` that ends an inherited access rule as a side effect. */
+static bool proxy_keeps_rules(struct edge_call *call, const struct route_tree *before,
+                              const struct route_tree *after, struct slice id)
+{
+    const struct route_node *old = route_tree_find(before, id), *new = route_tree_find(after, id);
+    char heir[SERVICE_ID_MAX + 1], source[SERVICE_ID_MAX + 1];
+
+    array_each (const struct route_node, node, before->nodes, before->count)
+        for (enum route_rule rule = 0; rule < ROUTE_RULE_HTTPS; rule++) {
+            if (!proxy_loses_rule(node, after, new, rule) || proxy_is_lifted(old, new, rule))
+                continue;
+            (void)edge_refuse(call->fault, PROBLEM_CONFLICT, "the route \"",
+                              edge_text_copy(heir, sizeof heir, node->id), "\" would lose the `",
+                              proxy_rule_fields[rule], "` that it inherits from \"",
+                              edge_text_copy(source, sizeof source, node->from[rule]->id), "\"");
+            edge_fault_hint(call->fault,
+                            "first remove the route that inherits, give it rules of its own, or "
+                            "open it with --public",
+                            NULL);
+            return false;
+        }
+    return true;
+}
+
+/* Refuses to give the route `id` the host and path of another. Two peers may have accepted such
+ * routes concurrently, and those can still be changed. */
+static bool proxy_is_unique(struct edge_call *call, const struct route_tree *before,
+                            const struct route_tree *after, struct slice id)
+{
+    const struct route_node *new = route_tree_find(after, id);
+    char text[SERVICE_ID_MAX + 1];
+
+    if (proxy_is_same_match(route_tree_find(before, id), new))
+        return true;
+    array_each (const struct route_node, other, before->nodes, before->count)
+        if (proxy_is_same_match(other, new))
+            return edge_refuse(call->fault, PROBLEM_CONFLICT, "the route \"",
+                               edge_text_copy(text, sizeof text, other->id),
+                               "\" has this host and path: change or remove that route");
+    return true;
+}
+
+/* Checks the request's change against the other routes. `route` is NULL for a removal. */
+static bool proxy_may_change(struct edge_call *call, const struct route *route)
+{
+    const struct catalog *catalog = call->edge->config.catalog;
+    struct slice id = call->op->service.id;
+    struct route_tree *before = route_tree_new(catalog, SLICE_NONE, NULL);
+    struct route_tree *after = route_tree_new(catalog, id, route);
+    bool is_allowed =
+        before && after
+            ? proxy_is_unique(call, before, after, id) && proxy_keeps_rules(call, before, after, id)
+            : edge_refuse(call->fault, PROBLEM_OVERLOADED, "out of memory");
+
+    free(before);
+    free(after);
+    return is_allowed;
+}
 
 /* --- requests. slot->has_values means that the response may show the secrets of a route. A client
  * that can change routes could send the requests to itself anyway. */
@@ -45,7 +140,9 @@ enum edge_verdict edge_proxy_put(struct edge_call *call)
 
 enum edge_verdict edge_proxy_remove(struct edge_call *call)
 {
-    return proxy_change(call, false);
+    enum edge_verdict verdict = proxy_change(call, false);
+
+    return verdict == VERDICT_OP && !proxy_may_change(call, NULL) ? VERDICT_FAULT : verdict;
 }
 
 /* --- the body of a PUT; each returns NULL, or what the field would have to be */
@@ -224,87 +321,6 @@ static const char *proxy_clash(const struct route *route)
     return route->burst > 0 && route->rate == 0 ? "burst requires rate" : NULL;
 }
 
-/* Returns whether the path `outer` covers `inner`, optionally for a server that ignores case. */
-static bool proxy_path_covers(struct slice outer, struct slice inner, bool ignores_case)
-{
-    struct writer one = writer_local(ROUTE_TEXT_MAX), other = writer_local(ROUTE_TEXT_MAX);
-
-    (void)route_path_normalize(outer, false, &one);
-    (void)route_path_normalize(inner, false, &other);
-    for (size_t i = 0; ignores_case && i < one.size && i < other.size; i++) {
-        one.data[i] = text_lower(one.data[i]);
-        other.data[i] = text_lower(other.data[i]);
-    }
-    return route_path_matches(writer_done(&one), writer_done(&other));
-}
-
-static struct slice proxy_without_dot(struct slice host)
-{
-    return slice_of(host.data, host.size - (host.size > 1 && host.data[host.size - 1] == '.'));
-}
-
-/* Returns the route that serves the host and path of `route` so far, or NULL. A wildcard route
- * counts only if it has the same service, which two sites do not, or if `route` takes over only a
- * path. */
-static const struct catalog_instance *proxy_serving(const struct edge_call *call,
-                                                    const struct route *route, bool ignores_case)
-{
-    const struct catalog *catalog = call->edge->config.catalog;
-    const struct catalog_instance *found = NULL;
-    struct slice host = proxy_without_dot(route->host);
-    size_t best = 0;
-
-    for (uint32_t i = 0; catalog && i < catalog_routes(catalog); i++) {
-        struct route known = route_read(&catalog_route(catalog, i)->service);
-        struct slice pattern = proxy_without_dot(known.host);
-        bool is_same = slice_equal(pattern, host);
-        size_t rank = (is_same ? ROUTE_TEXT_MAX + 1 : pattern.size) << 16 | known.path.size;
-
-        if (rank > best && proxy_path_covers(known.path, route->path, ignores_case) &&
-            (is_same || (route->port == 0 && route->deployment.size == 0 &&
-                         route_host_matches(pattern, host) &&
-                         (route->path.size > 1 ||
-                          service_name_compare(known.service, route->service) == 0)))) {
-            found = catalog_route(catalog, i);
-            best = rank;
-        }
-    }
-    return found;
-}
-
-/* Refuses a route that duplicates another one, or that takes over requests from a route with access
- * rules and does not say what becomes of those. */
-static bool proxy_may_take_over(struct edge_call *call, const struct route *route,
-                                const json_t *json, bool ignores_case)
-{
-    const struct catalog_instance *other = proxy_serving(call, route, ignores_case);
-    const char *rule;
-    char id[SERVICE_ID_MAX + 1];
-    struct route known;
-
-    if (!other || call->slot->is_dry_run || slice_equal(other->id, call->op->service.id))
-        return true;
-    known = route_read(&other->service);
-    edge_text_copy(id, sizeof id, other->id);
-    if (!ignores_case &&
-        slice_equal(proxy_without_dot(known.host), proxy_without_dot(route->host)) &&
-        proxy_path_covers(route->path, known.path, false))
-        return edge_refuse(call->fault, PROBLEM_CONFLICT, "the route \"", id,
-                           "\" has this host and path: change or remove that route");
-    rule = known.users.size > 0 && !json_object_get(json, "basic_auth") ? "basic_auth"
-           : known.allow.size > 0 && !json_object_get(json, "allow")    ? "allow"
-           : known.deny.size > 0 && !json_object_get(json, "deny")      ? "deny"
-                                                                        : NULL;
-    if (!rule)
-        return true;
-    (void)edge_refuse(call->fault, PROBLEM_CONFLICT, "the route \"", id,
-                      "\" protects this path with `", rule, "`, and the new route would open it");
-    edge_fault_hint(call->fault,
-                    "set that option for the new route too; to open the path, pass `--unset ", rule,
-                    "` (in JSON, set the field to null)", NULL);
-    return false;
-}
-
 static json_t *proxy_json(const struct catalog_instance *instance, bool shows_secrets)
 {
     struct route route = route_read(&instance->service);
@@ -443,7 +459,7 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
     if (!given || (call->slot->route->methods == EDGE_PATCH && !proxy_keep_fields(call, given)))
         return VERDICT_FAULT;
     json_object_foreach (given, name, value) {
-        if (json_is_null(value) && proxy_is_optional(name))
+        if ((json_is_null(value) && proxy_is_optional(name)) || strcmp(name, "inherited") == 0)
             continue;
         (void)json_object_set(json, name, value);
         wrong = edge_proxy_option_is(name) ? edge_proxy_option_read(name, value, &route, &lists)
@@ -463,8 +479,7 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
     route_write(&route, &out);
     if (clash)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, clash);
-    if (!proxy_may_take_over(call, &route, given, false) ||
-        !proxy_may_take_over(call, &route, given, true))
+    if (!call->slot->is_dry_run && !proxy_may_change(call, &route))
         return VERDICT_FAULT;
     if (out.is_full)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "a route is limited to 15 KiB");
@@ -475,6 +490,22 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
 }
 
 /* --- answers */
+
+/* Returns a stored route with the field "inherited". */
+static json_t *proxy_json_shown(const struct route_tree *tree,
+                                const struct catalog_instance *instance, bool shows_secrets)
+{
+    const struct route_node *node = route_tree_find(tree, instance->id);
+    json_t *object = proxy_json(instance, shows_secrets);
+    json_auto_t *inherited = json_object();
+
+    for (enum route_rule rule = 0; rule < ROUTE_RULES; rule++)
+        if (node->from[rule])
+            edge_json_put(inherited, proxy_rule_fields[rule], edge_json_text(node->from[rule]->id));
+    if (json_object_size(inherited) > 0)
+        edge_json_put(object, "inherited", json_incref(inherited));
+    return object;
+}
 
 /* Shows the record that the request would have stored. */
 static void proxy_dry_run_reply(struct edge_answer *answer)
@@ -507,8 +538,11 @@ void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
                            "another request has just changed this route; repeat this one", NULL);
         edge_answer_fault(answer, &fault, result);
     } else if (instance) {
+        struct route_tree *tree = route_tree_new(catalog, SLICE_NONE, NULL);
+
         edge_json_reply(answer, result->is_created ? 201 : 200, result,
-                        proxy_json(instance, answer->slot->has_values));
+                        tree ? proxy_json_shown(tree, instance, answer->slot->has_values) : NULL);
+        free(tree);
     } else if (result->status == STATUS_MISSING || answer->slot->route->methods & EDGE_SAFE) {
         edge_answer_problem(answer, result, PROBLEM_NOT_FOUND, "there is no route with this id",
                             "`GET /v1/routes` lists all routes");
@@ -520,9 +554,12 @@ void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
 void edge_proxy_list_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct catalog *catalog = answer->edge->config.catalog;
-    json_t *routes = json_array();
+    struct route_tree *tree = route_tree_new(catalog, SLICE_NONE, NULL);
+    json_t *routes = tree ? json_array() : NULL;
 
-    for (uint32_t i = 0; catalog && i < catalog_routes(catalog); i++)
-        edge_json_add(routes, proxy_json(catalog_route(catalog, i), answer->slot->has_values));
-    edge_json_reply(answer, 200, result, EDGE_JSON({"routes", routes}));
+    for (uint32_t i = 0; tree && i < tree->count; i++)
+        edge_json_add(routes,
+                      proxy_json_shown(tree, catalog_route(catalog, i), answer->slot->has_values));
+    edge_json_reply(answer, 200, result, tree ? EDGE_JSON({"routes", routes}) : NULL);
+    free(tree);
 }

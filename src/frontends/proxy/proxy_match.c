@@ -150,18 +150,21 @@ static struct alias_path alias_path_of(const struct proxy *proxy, const struct p
 
 /* Only the route of the strictest reading hides less specific ones. A more specific route may apply
  * in another reading, or because Express and ASP.NET ignore case. In an ambiguous path any segment
- * may be the one that ".." removes, so every route that could be left over may apply. */
+ * may be the one that ".." removes, so every route that could be left over may apply. A route for
+ * an exact host does not hide the restrictions of a wildcard route with a longer path. */
 static bool alias_matches(const struct proxy_search *search, const struct alias_path *alias,
                           const struct proxy_route *other)
 {
     struct slice prefix = blob_slice(other->path);
+    bool is_hidden =
+        !alias->is_ambiguous && alias->route && other->rank <= alias->route->rank &&
+        !(search->is_for_restrictions && prefix.size > blob_slice(alias->route->path).size);
 
     if (search->is_for_restrictions && prefix.size > 1 && prefix.data[prefix.size - 1] == '/')
         prefix.size--; /* many frameworks serve "/admin" and "/admin/" alike */
     return other == alias->route ||
-           ((alias->is_ambiguous || !alias->route || proxy_route_rank(other, alias->route) < 0) &&
-            (segments_match(prefix, alias->normal, alias->is_ambiguous) ||
-             segments_match(prefix, alias->lenient, alias->is_ambiguous)));
+           (!is_hidden && (segments_match(prefix, alias->normal, alias->is_ambiguous) ||
+                           segments_match(prefix, alias->lenient, alias->is_ambiguous)));
 }
 
 /* Some PHP frameworks and IIS modules take the path from one of these headers. */

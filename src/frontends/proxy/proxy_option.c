@@ -70,12 +70,16 @@ static bool headers_prepare(struct proxy_route *route)
            (stored->response_headers.size == 0 || route->response_headers);
 }
 
+bool proxy_is_restricted(const struct route *route)
+{
+    return route->users.size + route->allow.size + route->deny.size > 0 || route->max_body > 0;
+}
+
 bool proxy_route_prepare(struct proxy_route *route)
 {
     const struct route *stored = &route->route;
 
-    route->is_restricted =
-        stored->users.size + stored->allow.size + stored->deny.size > 0 || stored->max_body > 0;
+    route->is_restricted = proxy_is_restricted(stored);
     route->has_options =
         route->is_restricted || stored->is_https || stored->redirects_to_https ||
         stored->strips_prefix || stored->compresses || stored->timeout_ms > 0 ||

@@ -18,7 +18,8 @@ struct proxy_service {
 };
 
 struct proxy_route {
-    struct route route;
+    struct route route;        /* with the rules that it inherits */
+    uint64_t rank;             /* route_rank */
     struct blob *path;         /* owned: route.path, normalized */
     struct blob *destination;  /* owned: the part of `path` to which it redirects; or NULL */
     uint64_t name;             /* catalog_name */
@@ -26,6 +27,7 @@ struct proxy_route {
     struct proxy_cache *cache; /* NULL: none */
     bool has_options;          /* proxy_request_admit has more to do than to limit the rate */
     bool is_restricted;        /* it has users, an address list or a body limit */
+    bool has_own_rules;        /* that is so without the rules that it inherits */
     struct blob *request_headers, *response_headers; /* owned; NULL: none */
     struct route_network *networks; /* owned: those of route.deny, then those of route.allow */
     uint32_t deny_count, allow_count;
@@ -248,8 +250,6 @@ void proxy_copy_used(struct proxy_copy *copy);
 
 /* --- proxy_table.c */
 
-/* Negative if `a` is more specific than `b`, positive if it is less so, else 0. */
-int proxy_route_rank(const struct proxy_route *a, const struct proxy_route *b);
 /* Reads the catalog again if it has changed. False: no memory, and the table is empty. */
 bool proxy_refresh(struct proxy *proxy, instant now);
 
@@ -283,6 +283,8 @@ bool proxy_has_parent_segment(struct slice target);
 
 /* --- proxy_option.c */
 
+/* Whether a route has users, an address list or a body limit. */
+bool proxy_is_restricted(const struct route *route);
 /* Derives the fields for options from route->route. Returns false without memory. */
 bool proxy_route_prepare(struct proxy_route *route);
 /* Fills in the options that do not depend on checks. */

@@ -147,45 +147,19 @@ static bool service_fill(struct proxy *proxy, struct proxy_service *service, ins
     return service->targets != NULL;
 }
 
-int proxy_route_rank(const struct proxy_route *a, const struct proxy_route *b)
-{
-    const struct route *one = &a->route, *other = &b->route;
-    bool is_wild = one->host.size > 0 && one->host.data[0] == '*';
-    bool other_is_wild = other->host.size > 0 && other->host.data[0] == '*';
-
-    if ((one->host.size == 0) != (other->host.size == 0))
-        return one->host.size == 0 ? 1 : -1;
-    if (is_wild != other_is_wild)
-        return is_wild ? 1 : -1;
-    if (is_wild && one->host.size != other->host.size)
-        return one->host.size < other->host.size ? 1 : -1;
-    if (blob_slice(a->path).size != blob_slice(b->path).size)
-        return blob_slice(a->path).size < blob_slice(b->path).size ? 1 : -1;
-    return 0;
-}
-
 /* Two routes can have the same normalized path; every peer must then prefer the same one, and
- * one with access rules wins. */
+ * one with access rules of its own wins. */
 static int route_compare(const void *a, const void *b)
 {
     const struct proxy_route *one = a, *other = b;
-    int rank = proxy_route_rank(one, other);
 
-    if (rank != 0)
-        return rank;
-    if (one->is_restricted != other->is_restricted)
-        return one->is_restricted ? -1 : 1;
+    if (one->rank != other->rank)
+        return one->rank > other->rank ? -1 : 1;
+    if (one->has_own_rules != other->has_own_rules)
+        return one->has_own_rules ? -1 : 1;
     if (one->route.path.size != other->route.path.size)
         return one->route.path.size < other->route.path.size ? -1 : 1;
     return (one->name > other->name) - (one->name < other->name);
-}
-
-static struct blob *path_normalized(struct slice path)
-{
-    struct writer out = writer_local(SERVICE_ROUTE_MAX);
-
-    (void)route_path_normalize(path, false, &out);
-    return blob_copy(slice_of(out.data, out.size));
 }
 
 static int route_compare_services(const void *a, const void *b)
@@ -195,14 +169,16 @@ static int route_compare_services(const void *a, const void *b)
     return service_name_compare(one->route.service, other->route.service);
 }
 
-static bool table_add_route(struct proxy *proxy, const struct catalog_instance *instance)
+static bool table_add_route(struct proxy *proxy, const struct route_node *node)
 {
+    const struct catalog_instance *instance = catalog_find(proxy->catalog, ROUTE_HOME, node->id);
     struct proxy_route *added = &proxy->routes[proxy->route_count++];
     struct route *route = &added->route;
 
-    *route = route_read(&instance->service);
-    route->host = proxy_host_trim(route->host);
-    added->path = path_normalized(route->path);
+    *route = route_inherit(node);
+    added->rank = node->rank;
+    added->has_own_rules = proxy_is_restricted(&node->route);
+    added->path = blob_copy(node->path);
     added->name = catalog_name(instance->home, instance->id);
     if (route->cache > 0)
         added->cache = proxy_cache_of(proxy, instance, route->cache);
@@ -213,7 +189,6 @@ static bool table_add_route(struct proxy *proxy, const struct catalog_instance *
     return added->path && proxy_route_prepare(added);
 }
 
-/* The catalog sorts routes by their stored service, which may be a placeholder (route_read). */
 static bool table_add_services(struct proxy *proxy, instant now)
 {
     struct proxy_service *service = NULL;
@@ -233,28 +208,15 @@ static bool table_add_services(struct proxy *proxy, instant now)
     return true;
 }
 
-/* A route without an HTTPS option of its own redirects to HTTPS if another route of its host does.
- * A route for a path also follows the wildcard routes that serve the rest of its host. */
-static void table_share_redirects(struct proxy *proxy)
+static bool table_add_routes(struct proxy *proxy)
 {
-    array_each (struct proxy_route, route, proxy->routes, proxy->route_count) {
-        struct route *own = &route->route;
-        bool follows_wildcard = own->path.size > 1;
+    struct route_tree *tree = route_tree_new(proxy->catalog, SLICE_NONE, NULL);
+    bool is_added = tree != NULL;
 
-        if (own->is_https || own->allows_http || own->redirects_to_https || own->port > 0)
-            continue;
-        array_each (const struct proxy_route, other, proxy->routes, proxy->route_count) {
-            if (other->route.redirects_to_https &&
-                (slice_equal(other->route.host, own->host) ||
-                 (follows_wildcard && route_host_matches(other->route.host, own->host)))) {
-                own->redirects_to_https = route->has_options = true;
-                own->https_port = other->route.https_port;
-                break;
-            }
-            follows_wildcard &=
-                other->route.path.size > 1 || !route_host_matches(other->route.host, own->host);
-        }
-    }
+    for (uint32_t i = 0; is_added && i < tree->count; i++)
+        is_added = table_add_route(proxy, &tree->nodes[i]);
+    free(tree);
+    return is_added;
 }
 
 static bool table_make(struct proxy *proxy, instant now)
@@ -263,15 +225,10 @@ static bool table_make(struct proxy *proxy, instant now)
 
     proxy->routes = calloc(count + 1, sizeof(*proxy->routes));
     proxy->services = calloc(count + 1, sizeof(*proxy->services));
-    if (!proxy->routes || !proxy->services)
-        return false;
-    for (uint32_t i = 0; i < count; i++)
-        if (!table_add_route(proxy, catalog_route(proxy->catalog, i)))
-            return false;
-    if (!table_add_services(proxy, now))
+    if (!proxy->routes || !proxy->services || !table_add_routes(proxy) ||
+        !table_add_services(proxy, now))
         return false;
     qsort(proxy->routes, count, sizeof(*proxy->routes), route_compare);
-    table_share_redirects(proxy);
     return true;
 }
 

@@ -50,6 +50,7 @@ static const struct option_field {
     {"users", offsetof(struct route, users), OPTION_TEXT},
     {"allow", offsetof(struct route, allow), OPTION_TEXT},
     {"deny", offsetof(struct route, deny), OPTION_TEXT},
+    {"public", offsetof(struct route, is_public), OPTION_FLAG},
     {"max-body", offsetof(struct route, max_body), OPTION_U64},
     {"backend-http2", offsetof(struct route, backend.is_http2), OPTION_FLAG},
     {"backend-tls", offsetof(struct route, backend.is_tls), OPTION_FLAG},

@@ -170,6 +170,96 @@ TEST_ANEW(test_rules_hold_without_the_final_slash_and_against_a_duplicate_route)
     assert_starts(admit("a", "/", ""), "401");
 }
 
+TEST_ANEW(test_each_rule_comes_from_the_nearest_route_that_has_it)
+{
+    client_is("10.0.0.9", false);
+    lead("a", (struct route){.path = slice_text("/"),
+                             .users = slice_text("ann:" HASH "\n"),
+                             .allow = slice_text("10.0.0.0/8\n")});
+    lead("b", (struct route){.path = slice_text("/b"), .allow = slice_text("11.0.0.0/8\n")});
+    lead("c", (struct route){.path = slice_text("/b/c"), .service = slice_text("other")});
+    lead("d", (struct route){.path = slice_text("/B/d")});
+    lead("e", (struct route){.path = slice_text("/bb")});
+    assert_starts(admit("a", "/b/c", ANN), "403");
+    assert_starts(admit("a", "/B/d", ANN), "403");
+    assert_starts(admit("a", "/bb", ANN), "GET");
+    client_is("11.0.0.9", false);
+    assert_starts(admit("a", "/b/c", ""), "401");
+    assert_starts(admit("a", "/b/c", ANN), "GET");
+}
+
+TEST_ANEW(test_a_public_route_keeps_its_own_rules_and_the_redirect)
+{
+    client_is("10.0.0.9", false);
+    lead("a", (struct route){.path = slice_text("/"),
+                             .users = slice_text("ann:" HASH "\n"),
+                             .redirects_to_https = true});
+    lead("b", (struct route){
+                  .path = slice_text("/b"), .deny = slice_text("11.0.0.0/8\n"), .is_public = true});
+    lead("c", (struct route){.path = slice_text("/b/c")});
+    lead("d", (struct route){.path = slice_text("/B/d")});
+    assert_starts(admit("a", "/b/c", ""), "308");
+    asked.is_tls = true;
+    assert_starts(admit("a", "/b/c", ""), "GET");
+    assert_starts(admit("a", "/B/d", ""), "401");
+    client_is("11.0.0.9", false);
+    assert_starts(admit("a", "/b/c", ""), "403");
+}
+
+TEST_ANEW(test_a_wildcard_protects_its_paths_and_its_service)
+{
+    const struct slice root = slice_text("/"), api = slice_text("/api"),
+                       other = slice_text("other");
+
+    client_is("10.0.0.9", false);
+    lead("any", (struct route){.path = root, .users = slice_text("ann:" HASH "\n")});
+    lead("wild", (struct route){.host = slice_text("*.w"), .path = api, .service = other});
+    lead("a", (struct route){.host = slice_text("a"), .path = api, .service = other});
+    lead("b", (struct route){.host = slice_text("b."), .path = root});
+    lead("c", (struct route){.host = slice_text("c"), .path = root, .service = other});
+    lead("c-api", (struct route){.host = slice_text("c"), .path = api});
+    lead("tcp", (struct route){.host = slice_text(":5432"), .path = root});
+    assert_starts(admit("x.w", "/api", ""), "401");
+    assert_starts(admit("a", "/api", ""), "401");
+    assert_starts(admit("b", "/", ""), "401");
+    assert_starts(admit("c", "/", ""), "GET");
+    assert_starts(admit("c", "/api", ""), "GET");
+    lead("any", (struct route){
+                    .path = root, .allow = slice_text("11.0.0.0/8\n"), .redirects_to_https = true});
+    asked.port = 5432;
+    assert_true(proxy_port_admits(proxy, &asked));
+    client_is("11.0.0.9", false);
+    assert_starts(admit("b", "/", ""), "308");
+    assert_starts(admit("c", "/api", ""), "GET");
+    lead("b", (struct route){.host = slice_text("b"), .path = root, .allows_http = true});
+    lead("b-api", (struct route){.host = slice_text("b"), .path = api});
+    assert_starts(admit("b", "/api", ""), "GET");
+}
+
+TEST_ANEW(test_an_exact_host_does_not_open_the_protected_path_of_a_wildcard)
+{
+    client_is("10.0.0.9", false);
+    lead("a", (struct route){.path = slice_text("/admin"), .users = slice_text("ann:" HASH "\n")});
+    lead("b", (struct route){.host = slice_text("b"), .path = slice_text("/")});
+    assert_starts(admit("b", "/admin/x", ""), "401");
+    assert_starts(admit("b", "/x", ""), "GET");
+    lead("c",
+         (struct route){.host = slice_text("b"), .path = slice_text("/admin"), .is_public = true});
+    assert_starts(admit("b", "/admin/x", ""), "GET");
+}
+
+TEST_ANEW(test_an_inherited_password_brings_its_rate_limit)
+{
+    client_is("10.0.0.9", false);
+    lead("a", (struct route){.path = slice_text("/"),
+                             .users = slice_text("ann:" HASH "\n"),
+                             .rate = 1,
+                             .burst = 1});
+    lead("b", (struct route){.path = slice_text("/b")});
+    assert_starts(admit("a", "/b", WRONG), "401");
+    assert_starts(admit("a", "/b", WRONG), "429");
+}
+
 TEST_ANEW(test_another_spelling_of_a_path_is_restricted_too)
 {
     static const char *const paths[] = {"/admin",      "/ADMIN/x",    "//admin",
@@ -184,7 +274,7 @@ TEST_ANEW(test_another_spelling_of_a_path_is_restricted_too)
         assert_starts(admit("a", paths[i], ANN), "GET");
     }
     assert_starts(admit("a", "/administrator", ""), "GET");
-    lead("c", (struct route){.path = slice_text("/admin/open")});
+    lead("c", (struct route){.path = slice_text("/admin/open"), .is_public = true});
     assert_starts(admit("a", "/admin/open/x", ""), "GET");
     assert_starts(admit("a", "/admin/x/../open", ""), "401");
 }
@@ -224,8 +314,8 @@ TEST_ANEW(test_only_the_plain_spelling_of_an_open_path_needs_no_login)
 
     client_is("10.0.0.9", false);
     lead("a", (struct route){.path = slice_text("/"), .users = slice_text("ann:" HASH "\n")});
-    lead("b", (struct route){.path = slice_text("/public")});
-    lead("c", (struct route){.path = slice_text("/caf%C3%A9")});
+    lead("b", (struct route){.path = slice_text("/public"), .is_public = true});
+    lead("c", (struct route){.path = slice_text("/caf%C3%A9"), .is_public = true});
     for (unsigned i = 0; i < sizeof escapes / sizeof escapes[0]; i++)
         assert_starts(admit("a", escapes[i], ""), "401");
     for (unsigned service = 0; service < 2; service++) {
@@ -237,7 +327,9 @@ TEST_ANEW(test_only_the_plain_spelling_of_an_open_path_needs_no_login)
         assert_starts(admit("a", "/public/a%2Fb;c/d", ""), "GET");
         assert_starts(admit("a", open[service], ""), "GET");
         assert_starts(admit("a", open[service + 2], ""), "GET");
-        lead("b", (struct route){.path = slice_text("/public"), .service = slice_text("other")});
+        lead("b", (struct route){.path = slice_text("/public"),
+                                 .service = slice_text("other"),
+                                 .is_public = true});
     }
 }
 

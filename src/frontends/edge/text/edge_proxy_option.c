@@ -56,6 +56,7 @@ static const struct option_row {
     {"basic_auth", AT(users), KIND_USERS, FOR_HTTP, 0, 0},
     {"allow", AT(allow), KIND_NETWORKS, FOR_HTTP | FOR_TCP, 0, 0},
     {"deny", AT(deny), KIND_NETWORKS, FOR_HTTP | FOR_TCP, 0, 0},
+    {"public", AT(is_public), KIND_FLAG, FOR_HTTP, 0, 0},
     {"max_body_bytes", AT(max_body), KIND_U64, 0, 1, BODY_LIMIT_MAX},
     {"response_timeout_ms", AT(timeout_ms), KIND_U32, 0, TIMEOUT_MIN_MS, TIMEOUT_MAX_MS},
     {"connect_timeout_ms", AT(connect_timeout_ms), KIND_U32, 0, TIMEOUT_MIN_MS,
