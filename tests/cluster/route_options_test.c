@@ -291,6 +291,17 @@ TEST(test_all_paths_of_a_host_redirect_to_https)
     expect("status p.test /; status p.test /late", "<200><200>");
 }
 
+TEST(test_https_turns_the_redirect_on_again)
+{
+    run("mkdir secure && echo one >secure/index.html && "
+        "tool route add x.test web --https --no-https-redirect && "
+        "tool site deploy secure y.test --https --no-https-redirect && "
+        "tool route add x.test web --compress && tool site deploy secure y.test");
+    expect("status x.test /; status y.test /", "<200><200>");
+    run("tool route add x.test web --https && tool site deploy secure y.test --https");
+    expect("status x.test /; status y.test /", "<308><308>");
+}
+
 TEST(test_a_route_inherits_access_rules_in_either_order)
 {
     run("tool route add n.test web --path /text --cache 8MB && get n.test /text >/dev/null && "

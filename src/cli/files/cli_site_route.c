@@ -137,7 +137,7 @@ static bool route_apply_options(const struct site *site, json_t *route)
 
     for (unsigned i = 0; flags[OPTION_RESET_OPTIONS] && cli_route_option_field(i); i++)
         (void)json_object_del(route, cli_route_option_field(i));
-    if (json_is_null(json_object_get(site->options, "https")))
+    if (json_object_get(site->options, "https"))
         (void)json_object_del(route, "https_redirect");
     if (flags[OPTION_NO_HTTPS_REDIRECT] || json_is_null(json_object_get(site->options, "https")))
         (void)json_object_del(route, "https_port");

@@ -404,7 +404,7 @@ static void proxy_drop_dependents(json_t *stored, const struct route *route, con
     if (json_object_get(patch, "rate") &&
         (route->burst == route->rate || route->burst * 60 == route->rate))
         (void)json_object_del(stored, "burst");
-    if (json_is_true(json_object_get(patch, "https")) && route->allows_http)
+    if (json_is_true(json_object_get(patch, "https"))) /* which asks for the redirect too */
         (void)json_object_del(stored, "https_redirect");
     if (json_is_string(json_object_get(patch, "redirect")) || route->redirect.size > 0)
         (void)json_object_del(stored, "service");
