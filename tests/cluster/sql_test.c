@@ -135,6 +135,39 @@ TEST(test_import_overwrites_only_on_request)
            "key\na\nkey\nb\nkey\nb\n");
 }
 
+TEST(test_numbers_in_strings_are_right_with_and_without_an_index)
+{
+    static const char *const SPACES[] = {"parts", "default"};
+    int redis = redis_connect(redis_port);
+    char script[1024];
+
+    expect(
+        "printf 'key,shop,cost,v,zip\\na,x,9.50,1.10,10115\\nb,x,25,1.9,01234\\n"
+        "c,y,300.00,1.1,\\nd,z,,2,09999\\n' >parts.csv; g import parts.csv --ns parts --types text",
+        "stored 4 of 4");
+    assert_string_equal(redis_ask(redis, "HSET a shop x cost 9.50 v 1.10 zip 10115"), ":4\r\n");
+    assert_string_equal(redis_ask(redis, "HSET b shop x cost 25 v 1.9 zip 01234"), ":4\r\n");
+    assert_string_equal(redis_ask(redis, "HSET c shop y cost 300.00 v 1.1"), ":3\r\n");
+    assert_string_equal(redis_ask(redis, "HSET d shop z v 2 zip 09999"), ":3\r\n");
+    assert_string_equal(redis_ask(redis, "EVAL return~redis.call('HSET',KEYS[1],'cost','') 1 d"),
+                        ":1\r\n");
+    for (size_t i = 0; i < 2; i++) {
+        snprintf(script, sizeof script,
+                 "n=%s; q() { g sql -o csv \"SELECT $1 FROM \\\"$n\\\" WHERE $2\" 2>/dev/null | "
+                 "tail -n +2 | tr -d '\"' | tr '\\n' ' '; }\n"
+                 "all() { q v 'v > 1 ORDER BY v + 0, key'; q cost 'cost = 9.5'\n"
+                 "q 'min(cost), max(cost), avg(cost)' \"shop IN ('x', 'y', 'z')\"\n"
+                 "q 'count(cost)' \"shop = 'z'\"; q zip \"shop = 'x' ORDER BY zip\"; }\n"
+                 "all >scan; g index add $n shop >/dev/null; g index add $n cost >/dev/null\n"
+                 "g sql \"EXPLAIN SELECT cost FROM \\\"$n\\\" WHERE cost = 9.5\" | grep -q index\n"
+                 "all | diff - scan; g index rm $n shop; g index rm $n cost; cat scan",
+                 SPACES[i]);
+        expect(script, "1.10 1.1 1.9 2 9.50 9.50,300.00,111.5 0 01234 10115 ");
+    }
+    assert_string_equal(redis_ask(redis, "DEL a b c d"), ":4\r\n");
+    close(redis);
+}
+
 TEST(test_import_query_export)
 {
     write_users();

@@ -16,6 +16,7 @@
 #define FLAG_NEEDED 8u
 #define FLAG_TEXT 16u
 #define FLAG_CONVERTS 32u
+#define FLAG_PAIRED 64u
 
 bool sql_cell_put(struct buffer *out, const struct sql_cell *cell)
 {
@@ -111,19 +112,32 @@ static bool cell_is_amount(struct slice text)
     return has_digit;
 }
 
+static uint16_t cell_words_seen(struct slice text)
+{
+    if (cell_is_amount(text))
+        return SEEN_AMOUNT;
+    return text.data[0] >= '0' && text.data[0] <= '9' && !memchr(text.data, ' ', text.size)
+               ? SEEN_IDENTIFIER
+               : 0;
+}
+
 uint16_t sql_cell_seen(const struct sql_cell *cell)
 {
     struct slice text = cell->bytes;
 
     if (cell->type != SQLITE_TEXT)
         return cell->type == SQLITE_INTEGER || cell->type == SQLITE_FLOAT ? SEEN_NUMBER : 0;
+    if (text.size == 0)
+        return SEEN_BLANK;
+    if (text.data[0] < ' ' && sql_pair_open(&(struct sql_cell){.type = SQLITE_TEXT, .bytes = text}))
+        return SEEN_NUMBER;
     if (jsonscan_is_decimal(text))
         return SEEN_TEXT | SEEN_DIGITS;
-    if (text.size > 0 && (text.data[0] == '[' || text.data[0] == '{') && cell_has_escapes(text))
+    if ((text.data[0] == '[' || text.data[0] == '{') && cell_has_escapes(text))
         return SEEN_TEXT | SEEN_WORDS | SEEN_ESCAPED;
     /* Most text begins with a letter, and this runs for every row. */
-    if (text.size == 0 || text.data[0] > '9' || !sql_is_number(text))
-        return SEEN_TEXT | SEEN_WORDS | (cell_is_amount(text) ? SEEN_AMOUNT : 0);
+    if (text.data[0] > '9' || !sql_is_number(text))
+        return SEEN_TEXT | SEEN_WORDS | cell_words_seen(text);
     return SEEN_TEXT | SEEN_OTHER_NUMBER | (text.data[0] == '0' ? SEEN_CODE : 0);
 }
 
@@ -239,6 +253,7 @@ bool sql_source_put(struct buffer *out, const struct sql_source *source,
                                     (column->is_hidden ? FLAG_HIDDEN : 0) |
                                     (column->is_needed ? FLAG_NEEDED : 0) |
                                     (sql_keeps_text(column) ? FLAG_TEXT : 0) |
+                                    (column->is_paired ? FLAG_PAIRED : 0) |
                                     (sql_converts_strings(column) ? FLAG_CONVERTS : 0)));
         write_u16(&writer, (uint16_t)strlen(column->name));
         write_slice(&writer, slice_text(column->name));
@@ -269,6 +284,7 @@ bool sql_source_take(struct slice bytes, struct sql_source *source, struct sql_t
         column->is_key = table->count == SQL_KEY + 1;
         column->is_hidden = flags & FLAG_HIDDEN;
         column->is_text = flags & FLAG_TEXT;
+        column->is_paired = flags & FLAG_PAIRED;
         column->converts = flags & FLAG_CONVERTS;
         column->is_needed = (flags & FLAG_NEEDED) && sql_is_declared(column);
     }

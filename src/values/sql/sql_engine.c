@@ -140,9 +140,9 @@ bool sql_engine_open(struct sql_engine *engine)
         sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL) ||
         sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL) ||
         sqlite3_drop_modules(db, NULL) || sql_stats_register(db) || sql_words_register(db) ||
-        sql_sum_register(db) || sql_dialect_register(db) || sql_json_call_register(engine) ||
-        sql_json_each_register(engine) || sql_guard_register(engine) ||
-        sqlite3_set_authorizer(db, engine_authorize, engine))
+        sql_sum_register(db) || sql_decimal_register(db) || sql_dialect_register(db) ||
+        sql_json_call_register(engine) || sql_json_each_register(engine) ||
+        sql_guard_register(engine) || sqlite3_set_authorizer(db, engine_authorize, engine))
         return sql_engine_fail(engine);
     return true;
 }

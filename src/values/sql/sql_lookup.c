@@ -87,14 +87,19 @@ static void lookup_column(struct sql_input *input, const struct sql_column *colu
 static void lookup_condition(struct sql_input *input, const struct sql_token *from,
                              const struct sql_token *to)
 {
-    const struct sql_token *name = from + (sql_token_is(from + 1, ".") ? 2 : 0);
-    const struct sql_token *first = name + 2 + sql_token_is(name + 2, "= ("), *token = first;
+    bool is_wrapped =
+        (sql_name_equal(from->name, "#number") || sql_name_equal(from->name, "#stored")) &&
+        sql_token_is(from + 1, "(");
+    const struct sql_token *start = from + 2 * is_wrapped;
+    const struct sql_token *name = start + (sql_token_is(start + 1, ".") ? 2 : 0);
+    const struct sql_token *sign = name + 1 + (is_wrapped && sql_token_is(name + 1, ")"));
+    const struct sql_token *first = sign + 1 + sql_token_is(sign + 1, "= ("), *token = first;
     const struct sql_column *column = sql_column_find(&input->table, name->name);
-    bool is_list = sql_token_is(name + 1, "in");
+    bool is_list = sql_token_is(sign, "in");
     uint32_t count = 1;
 
     if (!sql_token_is_name(name) || !column || !column->is_needed || first >= to ||
-        !sql_token_is(name + 1, "= in") || sql_token_is(name, "null"))
+        !sql_token_is(sign, "= in") || sql_token_is(name, "null"))
         return;
     for (; (token = literal_end(token)) && is_list && sql_token_is(token, ","); token++)
         count++;

@@ -4,6 +4,7 @@
 #include "sql_private.h"
 #include "text.h"
 
+#define SEEN_STRINGS (SEEN_IN_HASH | SEEN_QUOTED)
 #define NO_COLUMN "no such column: "
 /* Newer versions of SQLite write: no such column: "x" - should this be a string literal...? */
 #define ADVICE "\" - should this be a string literal"
@@ -266,13 +267,15 @@ static bool column_is_misread(const struct sql_plan *plan, const struct sql_colu
         return true;
     if (sql_keeps_text(column))
         return column->uses & NEEDS_NUMBER;
-    return (column->uses & USE_NEAR_TEXT) || column_meets_digits(plan, column) ||
-           ((column->uses & USE_CHARACTERS) && (column->seen & SEEN_LOSSY)) ||
+    if ((column->uses & USE_NEAR_TEXT) || column_meets_digits(plan, column))
+        return true;
+    if (column->is_paired)
+        return (column->uses & (USE_NUMBER | USE_EXPRESSION)) && (column->seen & SEEN_OTHER_NUMBER);
+    return ((column->uses & (USE_CHARACTERS | USE_RETURNED)) && (column->seen & SEEN_LOSSY)) ||
            ((column->uses & (NEEDS_NUMBER | USE_CHARACTERS)) && (column->seen & SEEN_OTHER_NUMBER));
 }
 
-/* Returns whether reading such strings as text gives the result that the statement means. Outside
- * hashes, a column that also has codes or words is sorted as text. */
+/* Returns whether reading such strings as text gives the result that the statement means. */
 static bool column_may_be_text(const struct sql_column *column)
 {
     if (sql_keeps_text(column) || (column->uses & USE_NUMBER))
@@ -280,9 +283,80 @@ static bool column_may_be_text(const struct sql_column *column)
     if (column->seen & SEEN_IN_HASH)
         return !(column->uses & MAY_NEED_NUMBER);
     if (column->seen & (SEEN_CODE | SEEN_WORDS))
-        return true;
+        return (column->seen & SEEN_CODE) || !(column->uses & USE_EXTREME);
     return !(column->uses & USE_RANGE_OF_TEXT) &&
            (!(column->uses & USE_ORDER) || (column->uses & USE_NEAR_TEXT));
+}
+
+/* Returns whether a field has identifiers such as 3fa9 that the statement only sorts, so that those
+ * without letters are text too. `value` is exempt, because unrelated kinds of keys share it. */
+static bool column_sorts_identifiers(const struct sql_table *table, const struct sql_column *column)
+{
+    return (column->seen & SEEN_IDENTIFIER) && (column->seen & SEEN_STRINGS) &&
+           column != &table->columns[SQL_VALUE] && !sql_keeps_text(column) &&
+           (column->uses & USE_ORDER) &&
+           !(column->uses &
+             (USE_NUMBER | USE_EXPRESSION | USE_ARITHMETIC | USE_EXTREME | USE_UNKNOWN));
+}
+
+/* Returns whether a column has numbers in strings, and the statement needs them in both forms. */
+static bool column_needs_pairs(const struct sql_column *column, unsigned seen)
+{
+    if (sql_keeps_text(column) ||
+        !(seen & (sql_converts_strings(column) ? SEEN_STRINGS : SEEN_IN_HASH)))
+        return false;
+    return (column->uses & USE_RETURNED) ||
+           ((column->uses & MAY_NEED_NUMBER) && (column->uses & (USE_CHARACTERS | USE_UNKNOWN)) &&
+            (seen & SEEN_LOSSY)) ||
+           ((column->uses & USE_ORDER) && (seen & SEEN_OTHER_NUMBER));
+}
+
+/* Returns whether a column of numbers has text that SQLite would take for 0, or for greater than
+ * every number. */
+static bool column_needs_checks(const struct sql_column *column, unsigned seen)
+{
+    bool calculates = column->uses & USE_ARITHMETIC;
+    bool compares = (column->uses & USE_ORDER) && !sql_keeps_text(column);
+
+    if (column->is_key)
+        return false;
+    if (seen & SEEN_WORDS)
+        return (calculates && (seen & (SEEN_STRINGS | SEEN_AMOUNT))) ||
+               (compares && (seen & SEEN_STRINGS));
+    if (!(seen & SEEN_BLANK))
+        return false;
+    if (seen & (SEEN_NUMBER | SEEN_DIGITS | SEEN_OTHER_NUMBER))
+        return calculates || compares || (column->uses & (USE_EXTREME | USE_PRESENCE));
+    return calculates || (compares && (column->uses & (USE_NUMBER | USE_EXPRESSION)));
+}
+
+bool sql_blanks_are_in_doubt(const struct sql_table *table)
+{
+    array_each (const struct sql_column, column, table->columns, table->count)
+        if ((column->seen & (SEEN_BLANK | SEEN_WORDS)) == SEEN_BLANK &&
+            (column->uses & (USE_EXTREME | USE_PRESENCE)) && !(column->uses & USE_ARITHMETIC))
+            return true;
+    return false;
+}
+
+/* Has the statement rewritten for a column if it needs that. Returns whether this is a change. */
+static bool column_rewrite(const struct sql_plan *plan, struct sql_column *column,
+                           bool is_last_chance)
+{
+    /* The plan of a stream cannot change later, so it must allow for any document. */
+    unsigned seen = column->seen | (is_last_chance && !column->is_key &&
+                                            (column->uses & (USE_NUMBER | USE_ARITHMETIC))
+                                        ? SEEN_STRINGS | SEEN_LOSSY | SEEN_BLANK
+                                        : 0);
+    bool is_paired = column->is_paired || column_needs_pairs(column, seen);
+    bool is_numeric = column->is_numeric || is_paired || column_needs_checks(column, seen);
+
+    if ((is_paired == column->is_paired && is_numeric == column->is_numeric) ||
+        !sql_rewrite_fits(plan, column))
+        return false;
+    column->is_paired = is_paired;
+    column->is_numeric = is_numeric;
+    return true;
 }
 
 static bool column_refuse(const struct sql_table *table, const struct sql_column *column,
@@ -315,36 +389,72 @@ static bool column_needs_digits(const struct sql_column *column)
 static bool column_ranks_words(const struct sql_input *input, const struct sql_column *column)
 {
     return input->counts[COUNT_WORDS] > 0 && !column->is_key && (column->seen & SEEN_WORDS) &&
-           (column->seen & (SEEN_IN_HASH | SEEN_QUOTED | SEEN_AMOUNT)) &&
-           (column->uses & USE_NUMBER) && (column->uses & USE_ORDER);
+           (column->seen & (SEEN_STRINGS | SEEN_AMOUNT)) && (column->uses & USE_NUMBER) &&
+           (column->uses & USE_ORDER);
 }
 
-bool sql_check_types(struct sql_plan *plan, bool may_repeat, struct sql_error *error)
+static bool column_refuse_text(const struct sql_table *table, const struct sql_column *column,
+                               struct sql_error *error)
+{
+    if (column == &table->columns[SQL_VALUE])
+        (void)snprintf(error->hint, sizeof(error->hint),
+                       "write CAST(nullif(value || '', '') AS numeric) for the number");
+    else
+        (void)snprintf(error->hint, sizeof(error->hint),
+                       "write CAST(nullif(value ->> '$.\"%.32s\"', '') AS numeric) for the number",
+                       sql_column_field(column).data);
+    return sql_fail(error, STATUS_BAD,
+                    "%s.%s has text that is not a plain number, and this statement would take it "
+                    "for one",
+                    table->name, column->name);
+}
+
+static bool column_read_as_text(struct sql_column *column)
+{
+    column->is_text = true;
+    column->is_numeric = column->is_paired = false;
+    column->seen = 0;
+    return false;
+}
+
+/* Does the work of sql_check_types for a column that is not rewritten any further. */
+static bool column_check(const struct sql_plan *plan, const struct sql_input *input,
+                         struct sql_column *column, bool may_repeat, struct sql_error *error)
+{
+    bool needs_digits = column_needs_digits(column);
+
+    if (needs_digits && (!may_repeat || (column->uses & MAY_NEED_NUMBER)))
+        return sql_fail(error, STATUS_BAD,
+                        "%s.%s has integers beyond 64 bits, which this statement would "
+                        "round; value -> '$.\"FIELD\"' is their exact text",
+                        input->table.name, column->name);
+    if (needs_digits || column_is_misread(plan, column))
+        return may_repeat && column_may_be_text(column)
+                   ? column_read_as_text(column)
+                   : column_refuse(&input->table, column, error);
+    if (!column->is_numeric &&
+        (column_needs_checks(column, column->seen) || column_ranks_words(input, column)))
+        return column_refuse_text(&input->table, column, error);
+    return true;
+}
+
+bool sql_check_types(struct sql_plan *plan, bool may_repeat, bool is_last_chance,
+                     struct sql_error *error)
 {
     bool is_ok = true;
 
     array_each (struct sql_input, input, plan->inputs, plan->input_count) {
         array_each (struct sql_column, column, input->table.columns, input->table.count) {
-            bool needs_digits = column_needs_digits(column);
-
-            if (needs_digits && (!may_repeat || (column->uses & MAY_NEED_NUMBER)))
-                return sql_fail(error, STATUS_BAD,
-                                "%s.%s has integers beyond 64 bits, which this statement would "
-                                "round; value -> '$.\"FIELD\"' is their exact text",
-                                input->table.name, column->name);
-            if (column_ranks_words(input, column))
-                return sql_fail(
-                    error, STATUS_BAD,
-                    "%s.%s has text that is not a plain number and would count as "
-                    "greater; convert it, or begin the condition with typeof(\"%s\") <> 'text'",
-                    input->table.name, column->name, column->name);
-            if (!needs_digits && !column_is_misread(plan, column))
-                continue;
-            if (!may_repeat || !column_may_be_text(column))
-                return column_refuse(&input->table, column, error);
-            column->is_text = true;
-            column->seen = 0;
-            is_ok = false;
+            if (may_repeat && column_sorts_identifiers(&input->table, column)) {
+                is_ok = column_read_as_text(column);
+            } else if (may_repeat && column_rewrite(plan, column, is_last_chance)) {
+                column->seen = 0;
+                is_ok = false;
+            } else {
+                is_ok &= column_check(plan, input, column, may_repeat, error);
+            }
+            if (error->status != STATUS_OK)
+                return false;
         }
     }
     return is_ok;
@@ -353,7 +463,7 @@ bool sql_check_types(struct sql_plan *plan, bool may_repeat, struct sql_error *e
 /* Returns a description if the statement takes text for numbers, or numbers for text. */
 static const char *column_fault(const struct sql_plan *plan, const struct sql_column *column)
 {
-    unsigned as_number = column->is_key ? 0 : USE_NUMBER;
+    unsigned as_number = column->is_key || column->is_numeric ? 0 : USE_NUMBER;
     bool is_time = column->is_needed && (strcasecmp(column->name, "modified") == 0 ||
                                          strcasecmp(column->name, "expires") == 0);
 
@@ -365,20 +475,16 @@ static const char *column_fault(const struct sql_plan *plan, const struct sql_co
                "numeric";
     if ((column->seen & SEEN_NUMBER) && (column->uses & USE_QUOTED_BOOLEAN))
         return "numbers or booleans, which equal no text; write true and false without quotes";
-    if ((column->seen & SEEN_DIGITS) && (column->uses & (as_number | USE_ORDER)))
+    if ((column->seen & SEEN_DIGITS) &&
+        (column->uses & (as_number | (column->is_text ? 0 : USE_ORDER))))
         return "numbers stored as text, which sort alphabetically and equal no number; CAST them "
                "AS numeric";
     if ((column->seen & SEEN_TEXT) && (column->uses & as_number))
         return "text, but is compared with a number; all text counts as greater";
-    if ((column->seen & (SEEN_IN_HASH | SEEN_QUOTED)) && (column->seen & SEEN_WORDS) &&
-        (column->uses & USE_ORDER))
-        return "numbers and text, and all text counts as greater, even if it is empty";
-    if ((column->seen & SEEN_WORDS) && (column->uses & USE_ARITHMETIC))
+    if ((column->seen & SEEN_WORDS) && (column->uses & USE_ARITHMETIC) &&
+        !(column->is_numeric && column->is_checked))
         return "text that is not a number; a calculation uses only its leading digits, so that "
-               "'1,234' counts as 1 and 'n/a' as 0";
-    if ((column->seen & SEEN_LOSSY) && (column->uses & (USE_RETURNED | USE_UNKNOWN)))
-        return "strings that this statement reads as numbers, so that 1.10 is returned "
-               "as 1.1; select value ->> '$.\"FIELD\"' for the stored text";
+               "'12 kg' counts as 12 and 'n/a' as 0";
     if (column->seen & SEEN_ROUNDED)
         return "numbers of more than 17 digits, which are rounded; value -> '$.\"FIELD\"' is their "
                "exact text";

@@ -32,6 +32,7 @@ struct sql_extractor *sql_extractor_new(const struct sql_space *space,
     buffer_init(&x->scratch, SQL_VALUE_MAX);
     buffer_init(&x->names, SQL_VALUE_MAX);
     buffer_init(&x->meta, SQL_VALUE_MAX);
+    buffer_init(&x->pair, SQL_VALUE_MAX);
     sql_json_init(&x->json);
     return x;
 }
@@ -46,6 +47,7 @@ void sql_extractor_delete(struct sql_extractor *x)
     buffer_close(&x->scratch);
     buffer_close(&x->names);
     buffer_close(&x->meta);
+    buffer_close(&x->pair);
     sql_json_close(&x->json);
     free(x);
 }
@@ -177,16 +179,17 @@ static bool decimal_is_lossy(struct slice text)
            slice_has_prefix(digits, slice_text("0.0000"));
 }
 
-/* Reads a string that is a plain decimal as a number, unless the statement needs its text. */
+/* Reads a string that is a plain decimal as a number, unless the statement needs its text.
+ * document_put_cell turns the strings of a paired column into pairs. */
 static struct sql_cell string_cell(struct sql_column *column, struct slice text, bool is_in_hash)
 {
     if (!jsonscan_is_decimal(text))
         return sql_cell_text(text);
     column->seen |= is_in_hash ? SEEN_IN_HASH : SEEN_QUOTED;
-    if (is_in_hash ? column->is_text : !column->converts)
+    if (!column->is_paired && (is_in_hash ? column->is_text : !column->converts))
         return sql_cell_text(text);
     column->seen |= decimal_is_lossy(text) ? SEEN_LOSSY : 0;
-    return sql_number_cell(text, &column->seen);
+    return column->is_paired ? sql_cell_text(text) : sql_number_cell(text, &column->seen);
 }
 
 /* Converts the JSON text of a field as SQLite's ->> operator does, except for numeric strings. An
@@ -276,6 +279,22 @@ static bool extractor_needs_contents(const struct sql_extractor *x, bool has_fie
            (has_fields && extractor_needs_fields(x));
 }
 
+static bool document_put_cell(struct sql_extractor *x, struct sql_column *column,
+                              struct sql_cell cell)
+{
+    uint16_t seen = sql_cell_seen(&cell);
+
+    if (column->is_paired && (seen & (SEEN_NUMBER | SEEN_DIGITS | SEEN_OTHER_NUMBER))) {
+        if (seen & SEEN_DIGITS)
+            (void)sql_number_cell(cell.bytes, &column->seen); /* it may be rounded */
+        seen = seen & SEEN_DIGITS ? SEEN_NUMBER : seen;
+        if (!sql_pair_make(&x->pair, &cell))
+            return false;
+    }
+    column->seen |= seen;
+    return sql_cell_put(&x->cells, &cell);
+}
+
 /* Appends the cells of the current document. Its bytes have the type SQLITE_TEXT, valid or not. */
 static void document_put(struct sql_extractor *x, const struct sql_cell *value)
 {
@@ -289,14 +308,9 @@ static void document_put(struct sql_extractor *x, const struct sql_cell *value)
     x->meta.size = 0;
     if (extractor_needs(x, SQL_META))
         is_ok &= sql_json_meta(&x->meta, &x->winner, x->has_siblings);
-    for (uint32_t i = 0; is_ok && i < x->table->count; i++) {
-        if (extractor_needs(x, i)) {
-            struct sql_cell cell = document_cell(x, i, value, into);
-
-            x->table->columns[i].seen |= sql_cell_seen(&cell);
-            is_ok = sql_cell_put(&x->cells, &cell);
-        }
-    }
+    for (uint32_t i = 0; is_ok && i < x->table->count; i++)
+        if (extractor_needs(x, i))
+            is_ok = document_put_cell(x, &x->table->columns[i], document_cell(x, i, value, into));
     x->header.counts[COUNT_DOCUMENTS]++;
     x->header.counts[COUNT_SIBLINGS] += x->has_siblings;
     if (!is_ok)

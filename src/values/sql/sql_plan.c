@@ -477,7 +477,7 @@ static bool plan_general(struct sql_plan *plan, struct sql_engine *engine,
         input->map = sqlite3_str_finish(map);
         is_ok = input->map && plan_copy_table(input) && plan_look_up(input);
     }
-    plan->reduce = is_ok ? sqlite3_mprintf("%s", plan->bound.text) : NULL;
+    plan->reduce = is_ok ? sqlite3_mprintf("%s", plan->run->text) : NULL;
     if (!plan->reduce)
         (void)sql_engine_fail(engine);
     (void)sqlite3_finalize(program);
@@ -555,8 +555,8 @@ static bool plan_map_reduce(struct sql_plan *plan, struct sql_engine *engine, sq
             (void)sql_column_add(&input->output, token->name, COLUMN_WATCHED);
     is_ok = plan_name_columns(plan, reduce, columns) &&
             sql_usage_find(&plan->bound_reduce, &input->output, NULL) &&
-            (input->map = sqlite3_mprintf("%s", plan->bound.text)) &&
-            (plan->reduce = sqlite3_mprintf("%s", plan->bound_reduce.text));
+            (input->map = sqlite3_mprintf("%s", plan->run->text)) &&
+            (plan->reduce = sqlite3_mprintf("%s", plan->run_reduce->text));
     (void)sqlite3_finalize(reduce);
     return is_ok || sql_fail_rows(engine->error);
 }
@@ -577,7 +577,7 @@ enum sql_plan_result sql_plan(struct sql_plan *plan, struct sql_engine *engine,
             table->columns[i].is_needed = false;
     }
     statement = plan_prepare(plan, engine, wanted);
-    if (statement && !plan_name_columns(plan, statement, columns))
+    if (statement && (!plan_name_columns(plan, statement, columns) || !sql_rewrite(plan)))
         (void)sql_fail_rows(engine->error);
     else if (statement && plan->is_map_reduce)
         (void)plan_map_reduce(plan, engine, statement, columns);
@@ -611,4 +611,6 @@ void sql_plan_close(struct sql_plan *plan)
     sql_text_close(&plan->bound);
     sql_text_close(&plan->given_reduce);
     sql_text_close(&plan->bound_reduce);
+    sql_text_close(&plan->rewritten);
+    sql_text_close(&plan->rewritten_reduce);
 }

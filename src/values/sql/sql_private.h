@@ -8,6 +8,7 @@
  *   sql_engine     a connection to SQLite, with sql_table, sql_stats, sql_words and sql_guard
  *   sql_cell       the encoding of values and sources
  *   sql_compare    notices comparisons of text with numbers while a statement runs
+ *   sql_rewrite    inserts the functions of sql_decimal, for numbers that are stored as strings
  *   sql_document   parses JSON for sql_path, sql_json_call and sql_json_each
  *   sql_index      the hashes of secondary indexes */
 #ifndef GOSSAMER_SQL_PRIVATE_H
@@ -63,7 +64,7 @@ enum {
     SEEN_TEXT = 4,
     SEEN_DIGITS = 8,   /* text that jsonscan_is_decimal accepts */
     SEEN_IN_HASH = 16, /* such a string in a hash or map, whether it was converted or not */
-    SEEN_WORDS = 32,   /* text that is not a number at all */
+    SEEN_WORDS = 32,   /* text that is neither empty nor a number */
     SEEN_LOSSY = 64,   /* a converted string that cannot be recovered from its number, like 1.10 */
     SEEN_OTHER_NUMBER = 128, /* text that is a number but no such decimal, like 007, +5 or .5 */
     SEEN_ROUNDED = 256,      /* a number that has lost digits in its conversion to a real */
@@ -72,6 +73,8 @@ enum {
     SEEN_CODE = 2048,        /* SEEN_OTHER_NUMBER with a leading zero, like 007 */
     SEEN_HUGE = 4096,        /* an integer beyond 64 bits that was converted to a real */
     SEEN_AMOUNT = 8192,      /* SEEN_WORDS with digits and no letters, like $9, 25,50 or a date */
+    SEEN_BLANK = 16384,      /* empty text */
+    SEEN_IDENTIFIER = 32768, /* other SEEN_WORDS with a leading digit and no space, like 3fa9 */
 };
 
 /* What a statement does with a column. */
@@ -92,6 +95,8 @@ enum {
     USE_UNKNOWN = 8192,         /* passes it to an expression that the analysis cannot follow */
     USE_RETURNED = 16384,       /* returns its values as they are */
     USE_DEFINES_DIGITS = 32768, /* defines it as an expression that may yield digits as text */
+    USE_EXTREME = 65536,        /* passes it to min or max */
+    USE_PRESENCE = 131072,      /* counts it, or casts it to a number */
 };
 
 #define NEEDS_NUMBER (USE_NUMBER | USE_EXPRESSION | USE_ORDER)
@@ -100,14 +105,17 @@ enum {
 struct sql_column {
     char *name; /* owned */
     enum sql_column_state state;
-    bool is_key;    /* it has the type TEXT */
-    bool is_hidden; /* from SELECT * */
-    bool is_needed; /* rows have a cell for it */
-    bool is_text;   /* the statement has turned out to need the stored strings of hashes */
-    bool converts;  /* in a map: sql_converts_strings was true at the entry peer */
-    bool is_absent; /* sql_absent.c has declared it although no document has the field */
+    bool is_key;     /* it has the type TEXT */
+    bool is_hidden;  /* from SELECT * */
+    bool is_needed;  /* rows have a cell for it */
+    bool is_text;    /* the statement has turned out to need the stored strings of hashes */
+    bool converts;   /* in a map: sql_converts_strings was true at the entry peer */
+    bool is_absent;  /* sql_absent.c has declared it although no document has the field */
+    bool is_numeric; /* sql_rewrite.c gives each of its mentions the form that it needs */
+    bool is_paired;  /* its numbers are pairs (sql_decimal.c); this requires `is_numeric` */
+    bool is_checked; /* with `is_numeric`: a calculation with its other text fails */
     uint16_t seen;
-    uint16_t uses;
+    uint32_t uses;
 };
 
 /* Consecutive rows, each with one cell per needed column. */
@@ -147,7 +155,8 @@ static inline bool sql_needs_text(const struct sql_column *column)
 static inline bool sql_keeps_text(const struct sql_column *column)
 {
     return sql_needs_text(column) || (column->uses & USE_EQUALS_TEXT) ||
-           !(column->uses & ~(USE_RETURNED | USE_WORDS | USE_DEFINES_DIGITS));
+           !(column->uses &
+             ~(uint32_t)(USE_RETURNED | USE_WORDS | USE_DEFINES_DIGITS | USE_PRESENCE));
 }
 
 /* Returns whether other strings than those in hashes are read as numbers too. They may be text on
@@ -300,6 +309,14 @@ bool sql_is_number(struct slice text);
 /* The SQL function round(x, decimals). */
 sql_function sql_real_round;
 
+/* --- sql_decimal.c */
+
+/* Replaces a number, or text that is one, by a pair whose bytes are in `into`. Returns false if
+ * memory runs out. */
+bool sql_pair_make(struct buffer *into, struct sql_cell *cell) MUST_USE;
+/* Replaces a pair by its stored value. Returns false, and changes nothing, for any other cell. */
+bool sql_pair_open(struct sql_cell *cell);
+
 /* --- tables and functions for a connection; these return SQLite's result codes */
 
 /* Makes a table available under its name, in place of an earlier one. */
@@ -308,6 +325,7 @@ void sql_table_detach(struct sql_engine *engine, const struct sql_table *table);
 /* In a program of SQLite, this is followed by an offset in `scans` and a table name. */
 #define SQL_SCAN_MARK "scan "
 int sql_stats_register(sqlite3 *db);
+int sql_decimal_register(sqlite3 *db);
 int sql_sum_register(sqlite3 *db);
 int sql_dialect_register(sqlite3 *db);
 int sql_words_register(sqlite3 *db);
@@ -368,7 +386,7 @@ struct sql_extractor {
     uint64_t sync_digest; /* of the rows that sql_read has decoded */
     struct buffer cells, deferred;
     /* of the current document */
-    struct buffer name, scratch, names, meta;
+    struct buffer name, scratch, names, meta, pair;
     bool is_collection; /* its elements follow */
     bool is_shown;      /* and are added to `json` */
     bool has_siblings;  /* it, or one of its fields, has concurrent values */
@@ -494,6 +512,12 @@ bool sql_usage_find(const struct sql_text *text, struct sql_table *table,
 /* Returns whether a statement compares two names with each other, as in `a = b`. */
 bool sql_usage_compares(const struct sql_text *text, const char *a, const char *b);
 
+/* Returns USE_CHARACTERS or USE_ARITHMETIC if SQLite converts the operand between two tokens to
+ * text or to a number, and otherwise 0. */
+unsigned sql_usage_conversion(const struct sql_token *before, const struct sql_token *after);
+/* Returns whether the subquery that begins at the parenthesis `open` is a table. */
+bool sql_usage_is_table(const struct sql_token *open);
+
 /* --- sql_alias.c */
 
 /* Returns how a name is mentioned after it has been defined as an alias. */
@@ -522,6 +546,7 @@ struct sql_input {
     bool is_listed;   /* the fields of all documents are known */
     bool is_in_doubt; /* a field that is not known yet could change the meaning of a name */
     bool is_empty;
+    bool must_scan;           /* the result depends on documents that an index would leave out */
     struct sql_error unknown; /* set if the namespace has neither keys nor settings */
     bool lists_lookup; /* the fields are listed again, of the documents that a lookup finds */
     uint64_t counts[SQL_COUNTS];
@@ -532,6 +557,8 @@ struct sql_input {
 struct sql_plan {
     struct sql_text given, bound; /* the statement, or the map of a MapReduce */
     struct sql_text given_reduce, bound_reduce;
+    struct sql_text rewritten, rewritten_reduce; /* by sql_rewrite */
+    const struct sql_text *run, *run_reduce; /* the rewritten statements, or else the bound ones */
     struct slice scope;
     bool is_explain, is_map_reduce, has_star;
     bool may_assume; /* an unknown name is taken for a field, until the documents disprove it */
@@ -553,6 +580,14 @@ bool sql_split(struct sql_plan *plan);
 const struct sql_token *sql_aggregate_end(const struct sql_token *token);
 /* Returns whether sql_split knows a function as an aggregate. */
 bool sql_split_knows(const char *aggregate);
+
+/* --- sql_rewrite.c */
+
+/* Returns whether the statement can be rewritten for a column, and sets its `is_checked`. */
+bool sql_rewrite_fits(const struct sql_plan *plan, struct sql_column *column);
+/* Sets `run` and `run_reduce` for the columns with `is_numeric`. Returns false if memory runs out.
+ */
+bool sql_rewrite(struct sql_plan *plan) MUST_USE;
 
 /* --- sql_lookup.c */
 
@@ -613,9 +648,13 @@ void sql_suggest_column(struct sql_error *error, const struct sql_plan *plan,
                         const struct sql_token *name);
 /* Describes a namespace that does not exist, and suggests one of `namespaces`. */
 void sql_describe_unknown(struct sql_input *input, struct slice namespaces);
-/* Returns false if converting strings to numbers may have changed the result. It has then either
- * set `is_text` in the affected columns, so that the query must run again, or set the error. */
-bool sql_check_types(struct sql_plan *plan, bool may_repeat, struct sql_error *error);
+/* Returns false if strings may have been read in the wrong form. It has then either changed the
+ * affected columns, so that the query must run again, or set the error. `is_last_chance` means that
+ * rows are about to be sent although some documents have not been read. */
+bool sql_check_types(struct sql_plan *plan, bool may_repeat, bool is_last_chance,
+                     struct sql_error *error);
+/* Returns whether documents that were not read could decide if a column's empty text is NULL. */
+bool sql_blanks_are_in_doubt(const struct sql_table *table);
 /* Appends the warnings of a finished query as a JSON array, unless its work is cancelled. */
 bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, struct buffer *out);
 

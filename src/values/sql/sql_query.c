@@ -149,7 +149,8 @@ static void query_gather(struct query *query, struct sql_input *input, const cha
         .is_whole = query->is_listing,
         .has_keys = input->has_keys && may_look_up,
         .keys = buffer_slice(&input->keys),
-        .terms = slice_of(input->terms.data, may_look_up ? input->terms.size : 0)};
+        .terms =
+            slice_of(input->terms.data, may_look_up && !input->must_scan ? input->terms.size : 0)};
 }
 
 /* Gathers the names of the fields: first of a sample, and the next time of all documents. */
@@ -349,8 +350,10 @@ static void query_reduce(struct query *query)
     if (code == SQLITE_OK)
         code = sqlite3_prepare_v2(query->engine.db, plan->reduce, -1, &statement, NULL);
     while (statement && (code = sqlite3_step(statement)) == SQLITE_ROW) {
-        for (uint32_t i = 0; i < plan->column_count; i++)
+        for (uint32_t i = 0; i < plan->column_count; i++) {
             cells[i] = sql_cell_of(sqlite3_column_value(statement, (int)i));
+            (void)sql_pair_open(&cells[i]);
+        }
         if (!query_put_row(query, cells, plan->column_count))
             break;
     }
@@ -528,8 +531,15 @@ static void query_gathered(struct query *query)
                                                 !query->request.is_split);
     bool is_short;
 
-    if (query->base.error.status == STATUS_OK)
-        is_confirmed &= sql_check_types(plan, !query->has_sent, &query->base.error);
+    if (query->base.is_lookup && !input->has_keys && !input->must_scan && !query->has_sent &&
+        sql_blanks_are_in_doubt(&input->table)) {
+        input->must_scan = true;
+        is_confirmed = false;
+    } else if (query->base.error.status == STATUS_OK) {
+        is_confirmed &=
+            sql_check_types(plan, !query->has_sent, plan->is_stream && !query->base.is_gathered,
+                            &query->base.error);
+    }
     if (query->base.error.status != STATUS_OK)
         return;
     is_short = query_star_is_short(query);

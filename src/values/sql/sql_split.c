@@ -502,7 +502,7 @@ bool sql_split(struct sql_plan *plan)
     const struct span *clauses = splitter.clauses;
     struct sql_text where;
 
-    if (!split_clauses(&splitter, &plan->bound))
+    if (!split_clauses(&splitter, plan->run))
         return false;
     for (unsigned clause = ITEMS; clause < CLAUSES; clause++)
         if (clause != WHERE)

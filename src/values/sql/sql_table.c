@@ -140,8 +140,12 @@ static int table_record(struct table *table, sqlite3_index_info *info)
         /* SQLite reports 7.0 as an integer, whose text is another key. */
         if (type != SQLITE_TEXT && (type != SQLITE_INTEGER || column->is_key))
             continue;
-        sqlite3_str_appendf(text, type == SQLITE_TEXT ? "%s\"%w\" %s %Q" : "%s\"%w\" %s %s",
-                            used ? " AND " : "", column->name, symbol, sqlite3_value_text(value));
+        sqlite3_str_appendall(text, used ? " AND " : "");
+        if (column->is_paired)
+            sqlite3_str_appendall(text, type == SQLITE_TEXT ? "\"#stored\"" : "\"#number\"");
+        sqlite3_str_appendf(text, column->is_paired ? "(\"%w\")" : "\"%w\"", column->name);
+        sqlite3_str_appendf(text, type == SQLITE_TEXT ? " %s %Q" : " %s %s", symbol,
+                            sqlite3_value_text(value));
         info->aConstraintUsage[i].argvIndex = ++used;
     }
     is_ok =

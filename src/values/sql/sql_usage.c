@@ -169,11 +169,12 @@ static bool usage_is_printed(const struct sql_token *comma)
     return false;
 }
 
-/* Returns the implicit conversion of the operand that is between two tokens. */
-static unsigned usage_conversion(const struct sql_token *before, const struct sql_token *after)
+unsigned sql_usage_conversion(const struct sql_token *before, const struct sql_token *after)
 {
     if (sql_token_is(after, "( .") || (sql_token_is(after, "-") && sql_token_is(after + 1, ">")))
         return 0;
+    if (sql_token_is(before, "(") && sql_token_is(after, "as") && usage_casts_to_text(before - 1))
+        return USE_CHARACTERS;
     if (sql_token_is(after + sql_token_is(after, "not"), "like glob") ||
         (sql_token_is(before, "|") && sql_token_is(before - 1, "|")) ||
         (sql_token_is(after, "|") && sql_token_is(after + 1, "|")))
@@ -274,7 +275,7 @@ static bool mention_widen(struct mention *mention)
     if (!open || !sql_token_is(mention->before, "( , distinct") || !sql_token_is(close, ") ,"))
         return false;
     if (sql_token_is(open - 1, "min max"))
-        mention->uses |= USE_ORDER;
+        mention->uses |= USE_ORDER | USE_EXTREME;
     else if (is_first && sql_token_is(open - 1, "nullif"))
         mention->uses |= usage_operand(close + 1, true);
     else if (is_first && sql_token_is(close, ")") &&
@@ -301,9 +302,11 @@ static struct mention mention_at(const struct sql_token *name)
         continue;
     before = mention.before;
     after = mention.after;
-    uses = usage_conversion(before, after);
-    if (sql_token_is(before, "(") && sql_token_is(after, "as") && usage_casts_to_text(before - 1))
-        uses |= USE_CHARACTERS;
+    uses = sql_usage_conversion(before, after);
+    if (uses == 0 && sql_token_is(before - sql_token_is(before, "distinct"), "(") &&
+        sql_token_is(before - 1 - sql_token_is(before, "distinct"), "count cast") &&
+        sql_token_is(after, ") as"))
+        mention.uses |= USE_PRESENCE;
     mention.is_consumed =
         sql_token_is(before, ARITHMETIC " as") || sql_token_is(after, ARITHMETIC " ( .") ||
         (sql_token_is(before, "(") && sql_token_is(before - 1, "json_extract json_array_length")) ||
@@ -323,8 +326,7 @@ static struct mention mention_at(const struct sql_token *name)
     return mention;
 }
 
-/* Returns whether the subquery that begins at the parenthesis `open` is a table. */
-static bool usage_is_table(const struct sql_token *open)
+bool sql_usage_is_table(const struct sql_token *open)
 {
     const struct sql_token *token = open - 1;
 
@@ -351,7 +353,7 @@ static unsigned mention_in_clause(const struct mention *mention, const struct sq
         return USE_ORDER;
     /* usage_of_results follows a result column, unless the subquery is an operand. */
     return is_term && sql_token_is(clause, "select") &&
-                   (!clause->open || usage_is_table(clause->open))
+                   (!clause->open || sql_usage_is_table(clause->open))
                ? 0
                : USE_UNKNOWN;
 }
@@ -408,7 +410,7 @@ static void usage_add(struct sql_column *column, unsigned uses)
     /* Keys are often sorted on purpose. */
     if (!(uses & USE_NUMBER) && strcasecmp(column->name, "key") == 0)
         uses &= ~(unsigned)USE_ORDER;
-    column->uses |= (uint16_t)uses;
+    column->uses |= uses;
 }
 
 static uint64_t usage_position_bit(size_t position)
@@ -645,7 +647,7 @@ static unsigned usage_of_name(const struct sql_table *table, struct slice name)
 static void usage_pass(struct sql_column *column, unsigned uses)
 {
     unsigned kept = USE_NUMBER | USE_EXPRESSION | USE_ORDER | USE_NEAR_TEXT | USE_ARITHMETIC |
-                    USE_CHARACTERS | USE_UNKNOWN | USE_RETURNED;
+                    USE_CHARACTERS | USE_UNKNOWN | USE_RETURNED | USE_EXTREME | USE_PRESENCE;
 
     column->uses |= uses & (USE_EXPRESSION | USE_UNKNOWN) ? USE_INDIRECT : 0;
     usage_add(column,
@@ -809,7 +811,7 @@ static unsigned usage_of_table(const struct sql_text *text, const struct sql_tok
 
         if (!operand || sql_token_is(operand - 1, "exists"))
             continue;
-        if (operand != token && usage_is_table(operand)) {
+        if (operand != token && sql_usage_is_table(operand)) {
             if (*budget == 0)
                 return uses | USE_UNKNOWN;
             --*budget;
@@ -841,7 +843,7 @@ static void usage_of_results(const struct sql_text *text, struct sql_table *tabl
             continue;
         scope = (struct scope){from, to, table, to == text->end ? result : NULL, 0, {0}};
         scope.of_all = to == text->end && !result ? USE_RETURNED : 0;
-        if (to != text->end && usage_is_table(from - 1))
+        if (to != text->end && sql_usage_is_table(from - 1))
             scope.of_all = usage_of_table(text, from - 1, &budget);
         scope.of_all |= scope.of_all & USE_UNKNOWN ? indirect : 0;
         scope_survey(&scope);

@@ -279,7 +279,6 @@ static const char *const CASES[][2] = {
     {"SELECT avg(coalesce(u.city, 0)) FROM users u", "leading digits"},
     {"SELECT sum(CASE WHEN (age) THEN city END) FROM users", "leading digits"},
     {"SELECT 2 * city FROM users", "leading digits"},
-    {"SELECT expires - modified FROM users", "leading digits"},
     {"SELECT sum(city = 'a'), sum(length(city)), 1 + tags ->> 0, city || 1 FROM users", NULL},
     {"SELECT sum(sum), sum(CAST(user AS real)) FROM orders", NULL},
     {"SELECT 1 FROM users WHERE modified > strftime('%s')", "datetime()"},
@@ -326,6 +325,7 @@ TEST(test_mixed_types_and_hidden_aliases_cause_a_warning)
     open_users();
     for (size_t i = 0; i < SQL_COUNT(CASES); i++)
         expect_warning(CASES[i][0], CASES[i][1]);
+    expect_error("SELECT expires - modified FROM users", STATUS_BAD, "not a plain number", "");
     sql_fixture_close(&fixture);
 }
 
@@ -563,9 +563,9 @@ TEST(test_maps_and_expiry)
     expect("SELECT age FROM maps WHERE age IN ('24', '25')", "[['25']]");
     expect("SELECT age FROM maps WHERE age IN (SELECT value FROM json_each('[\"25\"]'))",
            "[['25']]");
-    expect("SELECT age FROM maps WHERE age IN (SELECT value FROM json_each('[25]'))", "[[25]]");
+    expect("SELECT age FROM maps WHERE age IN (SELECT value FROM json_each('[25]'))", "[['25']]");
     expect("SELECT age FROM maps m WHERE '25' = m.age", "[['25']]");
-    expect("SELECT age FROM maps WHERE age > 3 AND age != ''", "[[25]]");
+    expect("SELECT age FROM maps WHERE age > 3 AND age != ''", "[['25']]");
     expect("SELECT age FROM maps WHERE age = CAST(25 AS text)", "[['25']]");
     expect_error("SELECT 1 FROM maps WHERE age = value ->> 'age'", STATUS_BAD, "unclear", "");
     expect_error("SELECT key ->> 'a' FROM maps", STATUS_BAD, "json_valid", "");
@@ -630,17 +630,18 @@ static const char *const HASH_CASES[][2] = {
     {"{\"map\":\"SELECT v FROM maps\",\"reduce\":\"SELECT count(DISTINCT v) FROM map\"}", "[[3]]"},
     {"SELECT count(*) FROM (SELECT v FROM maps) NATURAL JOIN (SELECT v FROM maps)", NULL},
     {"SELECT count(DISTINCT v) FROM (SELECT v FROM maps UNION ALL SELECT number FROM codes)", NULL},
-    {"SELECT v FROM maps GROUP BY v ORDER BY v", NULL},
-    {"SELECT DISTINCT v FROM maps WHERE v > 1", NULL},
+    {"SELECT v FROM maps GROUP BY v ORDER BY v", "[['1.1'],['1.10'],['2']]"},
+    {"SELECT DISTINCT v FROM maps WHERE v > 1 ORDER BY 1", "[['1.1'],['1.10'],['2']]"},
     {"SELECT v FROM maps UNION SELECT v FROM maps", NULL},
     {"SELECT 1 FROM maps a JOIN maps b ON a.v = b.v", NULL},
     {"SELECT 1 FROM maps a JOIN maps b USING (v)", NULL},
-    {"WITH t(w) AS (SELECT v FROM maps) SELECT w FROM t GROUP BY w HAVING w > 1", NULL},
+    {"WITH t(w) AS (SELECT v FROM maps) SELECT w FROM t GROUP BY w HAVING w > 1",
+     "[['1.1'],['1.10'],['2']]"},
     /* Numbers stay numbers. */
     {"SELECT key FROM maps WHERE v > 1 ORDER BY v, key DESC", "[['b'],['a'],['c']]"},
     {"SELECT v + 0, count(*) FROM maps GROUP BY 1 ORDER BY 1", "[[1.1,2],[2,1]]"},
     {"SELECT floor(v), count(*) FROM maps GROUP BY 1 ORDER BY 1", "[[1.0,2],[2,1]]"},
-    {"SELECT zip, max(v + 0) FROM maps GROUP BY 1 ORDER BY 1", "[[9,1.1],[10,2]]"},
+    {"SELECT zip, max(v + 0) FROM maps GROUP BY 1 ORDER BY 1", "[['9',1.1],['10',2]]"},
     {"SELECT count(*) FROM maps WHERE zip = (SELECT max(zip) FROM maps)", "[[2]]"},
     {"SELECT count(*) FROM maps WHERE (SELECT avg(zip) FROM maps) < zip", "[[2]]"},
     {"SELECT count(*) FROM maps WHERE (v + 7.5) < zip", "[[3]]"},
@@ -675,7 +676,7 @@ static const char *const HASH_CASES[][2] = {
      "[[1]]"},
     {"WITH c AS (SELECT zip FROM maps) SELECT 1 FROM codes WHERE key IN (SELECT * FROM c)", NULL},
     {"WITH c AS (SELECT zip FROM maps) SELECT 1 FROM codes WHERE text IN c", NULL},
-    /* 07 is a number only in calculations, so the other values must not be numbers either. */
+    /* 07 is a number only in calculations and for sorting, so a comparison is ambiguous. */
     {"SELECT month FROM maps GROUP BY month", "[['+5'],['07'],['12']]"},
     {"SELECT max(month + 0), sum(month) FROM maps", "[[12,24]]"},
     {"SELECT CAST(month AS int) month FROM maps ORDER BY month DESC", "[[12],[7],[5]]"},
@@ -683,14 +684,14 @@ static const char *const HASH_CASES[][2] = {
      "[[7]]"},
     {"SELECT min(month) FROM (SELECT abs(month) month FROM maps)", "[[5.0]]"},
     {"SELECT month + 0 AS month FROM maps WHERE month > 8", NULL},
-    {"SELECT max(month) FROM (SELECT coalesce(month, 0) month FROM maps)", NULL},
-    {"SELECT max(month) FROM maps", NULL},
+    {"SELECT max(month) FROM (SELECT coalesce(month, 0) month FROM maps)", "[['12']]"},
+    {"SELECT max(month) FROM maps", "[['12']]"},
     {"SELECT key FROM maps WHERE month > zip", NULL},
     {"SELECT z, sum(w) FROM (SELECT zip z, v w FROM maps) GROUP BY z ORDER BY 2",
      "[['9',1.1],['10',3.1]]"},
     {"SELECT count(*) FROM maps WHERE coalesce(zip, 0) > 9", "[[2]]"},
     {"SELECT v + 0 FROM maps WHERE zip = '10' ORDER BY v DESC", "[[2],[1.1]]"},
-    {"SELECT max(zip) FROM maps WHERE strftime('%Y', modified) = '2026'", "[[10]]"},
+    {"SELECT max(zip) FROM maps WHERE strftime('%Y', modified) = '2026'", "[['10']]"},
     {"SELECT count(*) FROM maps m JOIN codes c ON m.zip = c.key AND m.v < c.most", "[[2]]"},
     {"SELECT count(*) FROM maps m JOIN codes c ON m.zip = c.number", "[[2]]"},
     /* A comparison with text sees the stored text. */
@@ -749,16 +750,15 @@ TEST(test_converting_the_strings_of_hashes_never_changes_a_result)
             expect_error(HASH_CASES[i][0], STATUS_BAD, "unclear", "for the stored text");
         }
     }
-    expect("SELECT v FROM maps WHERE v > 1 ORDER BY v", "[[1.1],[1.1],[2]]");
-    expect_warning("SELECT v FROM maps WHERE v > 1 ORDER BY v", "1.10 is returned as 1.1");
-    expect_warning("SELECT min(v) FROM maps", "1.10 is returned as 1.1");
-    expect_warning("SELECT json_array(v) FROM maps", "1.10 is returned as 1.1");
+    expect("SELECT v FROM maps WHERE v > 1 ORDER BY v", "[['1.1'],['1.10'],['2']]");
+    expect("SELECT min(v) FROM maps", "[['1.1']]");
+    expect("SELECT json_array(v) ->> 0 FROM maps WHERE key = 'b'", "[['1.10']]");
     ELEMENT("b\0\4a.v\0\7", CRDT_REGISTER, "1.10");
-    expect_error("SELECT \"a.v\", count(*) FROM maps GROUP BY 1 ORDER BY 1", STATUS_BAD, "unclear",
+    expect_error("SELECT \"a.v\" FROM maps UNION SELECT 1", STATUS_BAD, "unclear",
                  "value ->> '$.\"a.v\"'");
     expect("SELECT value ->> '$.\"a.v\"' FROM maps WHERE key = 'b'", "[['1.10']]");
     HASH("e", "3", "", "1");
-    expect_warning("SELECT max(zip) FROM maps", "even if it is empty");
+    expect("SELECT max(zip) FROM maps", "[['10']]");
     sql_fixture_put(&fixture, "maps", "d", "{\"v\":2}");
     expect_error("SELECT count(DISTINCT v) FROM maps", STATUS_BAD, "unclear", "");
     sql_fixture_close(&fixture);
@@ -822,7 +822,7 @@ TEST(test_numeric_strings_compare_as_numbers)
     sql_fixture_put(&fixture, "n", "id", "-1234567890123456789");
     expect("SELECT key FROM n WHERE value > 100", "[['many']]");
     expect("SELECT key FROM n ORDER BY value", "[['id'],['few'],['many']]");
-    expect("SELECT min(value), max(value) FROM n", "[[-1234567890123456789,300]]");
+    expect("SELECT min(value), max(value) FROM n", "[['-1234567890123456789','300']]");
     expect("SELECT value FROM n WHERE value = '9'", "[['9']]");
     sql_fixture_put(&fixture, "n", "word", "hello");
     expect_error("SELECT key FROM n WHERE value > 100", STATUS_BAD, "not a plain number", "");
@@ -848,7 +848,7 @@ TEST(test_numeric_strings_compare_as_numbers)
     expect_error("SELECT key FROM t WHERE p BETWEEN '5' AND '100' ORDER BY p", STATUS_BAD,
                  "unclear", "");
     expect("SELECT zip FROM t WHERE zip > '10000'", "[['10115']]");
-    expect_error("SELECT max(x) FROM t", STATUS_BAD, "unclear", "");
+    expect("SELECT min(x), max(x) FROM t", "[['.5','10']]");
     expect_error("SELECT key FROM t WHERE p > 10 OR p = '9'", STATUS_BAD, "unclear", "");
     sql_fixture_close(&fixture);
 }
@@ -1070,7 +1070,7 @@ TEST(test_a_keyword_as_an_alias_sorts_the_numbers_of_hashes)
     sql_fixture_open(&fixture);
     HASH("a", "1", "9", "1");
     HASH("b", "1", "10", "1");
-    expect("SELECT zip AS first FROM maps ORDER BY first", "[[9],[10]]");
+    expect("SELECT zip AS first FROM maps ORDER BY first", "[['9'],['10']]");
     sql_fixture_close(&fixture);
 }
 

@@ -1,0 +1,540 @@
+/* sql_rewrite.c: gives each mention of a numeric column the form of the value that it needs
+ * (docs/internals/sql.md#numbers-in-strings).
+ *
+ * A value is followed outward through the expressions that return it unchanged. If it arrives at a
+ * result column or a group, it stays as it is, and the mentions of that column's alias are followed
+ * too. Anywhere else it is wrapped in a function of sql_decimal.c:
+ *
+ *   SELECT v, v || '%' FROM t WHERE v = 1   becomes
+ *   SELECT v, "#stored"(v) || '%' FROM t WHERE "#number"(v) = 1
+ *
+ * Those functions return other values unchanged, so a name that means something else in another
+ * scope does no harm. */
+#include "sql_private.h"
+
+#define MENTIONS_MAX 1000u /* each one may take a pass over the statement */
+#define COMPOUND "union except intersect"
+#define TERM_ENDS ", ) from where group having window order limit " COMPOUND
+#define OPERATORS "and or not is in like glob match regexp between isnull notnull collate escape"
+#define TEXT_FUNCTIONS                                                                             \
+    "replace instr trim ltrim rtrim quote unicode json_quote json_array json_object json_set "     \
+    "json_insert json_replace json_group_array json_group_object"
+
+/* The functions around an expression, from the outermost to the innermost. */
+enum wrap { WRAP_STORED, WRAP_NUMBER, WRAP_RANK, WRAP_PAIR, WRAP_CHECK, WRAP_FILLED, WRAPS };
+
+/* What is inserted at one token. No two wrapped expressions begin or end at the same token. */
+struct mark {
+    bool is_followed, is_done;    /* the token is a name that may have a value of the column */
+    uint8_t opens, closes;        /* bits of enum wrap, before and after the token */
+    const struct sql_token *name; /* for the error messages of the functions that close here */
+};
+
+struct rewriter {
+    const struct sql_text *texts[2]; /* the statement, and the reduce of a MapReduce */
+    struct mark *marks[2];           /* one for each token */
+    unsigned current;                /* the text that is being examined */
+    bool has_pairs, has_checks;      /* some column is paired; "#check" has been inserted */
+    bool is_unfit;                   /* a value goes where it cannot be followed */
+    bool sorts_by_alias;             /* or by position, so that "#rank" cannot be inserted */
+};
+
+/* An expression that has the value of a name. */
+struct flow {
+    const struct sql_token *name, *first, *last;
+    bool is_mixed;  /* it may have another value instead, as from coalesce */
+    bool is_number; /* it has been converted, so that its stored text is lost */
+};
+
+static struct mark *rewriter_mark(const struct rewriter *rewriter, const struct sql_token *token)
+{
+    return &rewriter->marks[rewriter->current][token - rewriter->texts[rewriter->current]->first];
+}
+
+static void rewriter_follow(struct rewriter *rewriter, struct slice name)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        const struct sql_text *text = rewriter->texts[i];
+
+        for (const struct sql_token *token = text->first;
+             (token = sql_tokens_name(token, text->end, name)); token++)
+            rewriter->marks[i][token - text->first].is_followed = true;
+    }
+}
+
+static const struct sql_token *rewrite_close(const struct sql_token *open)
+{
+    const struct sql_token *token = open + 1;
+
+    while (token->depth > open->depth)
+        token++;
+    return token;
+}
+
+/* Returns the first of some words from a token on, at its depth and within its parentheses, or
+ * NULL. `step` is 1 or -1. */
+static const struct sql_token *rewrite_find(const struct sql_token *from, int step,
+                                            const char *words)
+{
+    for (const struct sql_token *token = from;
+         token->kind != TOKEN_END && token->depth >= from->depth; token += step)
+        if (token->depth == from->depth && sql_token_is(token, words) &&
+            !(sql_token_is(token, "from") && sql_token_is(token - 1, "distinct")))
+            return token;
+    return NULL;
+}
+
+/* Returns the CASE (for a `step` of -1) or the END that encloses a token. */
+static const struct sql_token *rewrite_case(const struct sql_token *token, int step)
+{
+    for (int nesting = 0; token[step].kind != TOKEN_END; token += step)
+        if ((nesting += step * (sql_token_is(token, "case") - sql_token_is(token, "end"))) < 0)
+            break;
+    return token;
+}
+
+static struct flow flow_at(const struct sql_token *name)
+{
+    return (struct flow){
+        .name = name, .first = name - (sql_token_is(name - 1, ".") ? 2 : 0), .last = name};
+}
+
+static void flow_wrap(struct rewriter *rewriter, const struct flow *flow, enum wrap wrap)
+{
+    rewriter_mark(rewriter, flow->first)->opens |= (uint8_t)(1u << wrap);
+    rewriter_mark(rewriter, flow->last)->closes |= (uint8_t)(1u << wrap);
+    rewriter_mark(rewriter, flow->last)->name = flow->name;
+}
+
+/* Makes empty text NULL at the name itself, so that coalesce replaces it. */
+static void flow_skip_blank(struct rewriter *rewriter, const struct flow *flow, enum wrap wrap)
+{
+    struct flow name = flow_at(flow->name);
+
+    rewriter->has_checks |= wrap == WRAP_CHECK;
+    flow_wrap(rewriter, &name, wrap);
+}
+
+static void flow_extend(struct rewriter *rewriter, struct flow *flow, const struct sql_token *first,
+                        const struct sql_token *last, bool is_mixed)
+{
+    while (sql_token_is(last + 1, "filter over") &&
+           (sql_token_is(last + 2, "(") || sql_token_is_name(last + 2)))
+        last = sql_token_is(last + 2, "(") ? rewrite_close(last + 2) : last + 2;
+    flow->first = first;
+    flow->last = last;
+    flow->is_mixed |= is_mixed;
+    if (is_mixed && rewriter->has_pairs && !flow->is_number)
+        flow_wrap(rewriter, flow, WRAP_PAIR);
+    else if (is_mixed && rewriter->has_pairs)
+        flow_wrap(rewriter, flow, WRAP_NUMBER);
+}
+
+/* Extends a flow that is a whole argument to the call, if that returns one of its arguments. */
+static bool flow_leave_call(struct rewriter *rewriter, struct flow *flow,
+                            const struct sql_token *open)
+{
+    const struct sql_token *call = open - 1, *after = flow->last + 1;
+    bool is_first = !sql_token_is(flow->first - 1, ","), is_extreme = sql_token_is(call, "min max");
+    bool is_only = is_first && sql_token_is(after, ")");
+    bool is_default = !is_first && sql_token_is(call, "lag lead") &&
+                      rewrite_find(open + 1, 1, ",") != flow->first - 1;
+
+    if (is_only && (call->kind == TOKEN_SYMBOL ||
+                    sql_token_is(call, "select distinct on where having and or not by when then "
+                                       "else between case"))) {
+        flow_extend(rewriter, flow, open, after, false);
+        return true;
+    }
+    if (is_extreme)
+        flow_skip_blank(rewriter, flow, WRAP_CHECK);
+    if ((is_extreme && !is_only) || (is_first && sql_token_is(call, "nullif") &&
+                                     (after[1].kind != TOKEN_STRING || after[1].name.size > 0))) {
+        flow_wrap(rewriter, flow, WRAP_NUMBER);
+        flow->is_number = true;
+    } else if (!is_default &&
+               !sql_token_is(call, is_first ? "coalesce ifnull nullif min max lag lead first_value "
+                                              "last_value nth_value"
+                                            : "coalesce ifnull iif")) {
+        return false;
+    }
+    flow_extend(rewriter, flow, call, rewrite_close(open),
+                !is_only && !sql_token_is(call, "nullif"));
+    return true;
+}
+
+/* Extends a flow to the enclosing expression, if that can have the same value. */
+static bool flow_widen(struct rewriter *rewriter, struct flow *flow)
+{
+    const struct sql_token *before = flow->first - 1, *after = flow->last + 1;
+
+    if (sql_token_is(before, "then else") && sql_token_is(after, "when else end")) {
+        flow_extend(rewriter, flow, rewrite_case(before, -1), rewrite_case(after, 1), true);
+        return true;
+    }
+    return flow->first->open && !sql_token_is(flow->first->open + 1, "select with") &&
+           sql_token_is(before, "( , distinct") && sql_token_is(after, ") ,") &&
+           flow_leave_call(rewriter, flow, flow->first->open);
+}
+
+/* Returns the alias, or a keyword such as DESC, that follows a flow, or NULL. */
+static const struct sql_token *flow_alias(const struct flow *flow)
+{
+    const struct sql_token *token = flow->last + 1;
+
+    if (sql_token_is(token, "as"))
+        return token + 1;
+    return (sql_token_is_name(token) || token->kind == TOKEN_STRING) &&
+                   !sql_token_is(token, TERM_ENDS " " OPERATORS)
+               ? token
+               : NULL;
+}
+
+/* Returns the keyword of the clause in whose list a flow is a whole term, or NULL. */
+static const struct sql_token *flow_clause(const struct flow *flow)
+{
+    const struct sql_token *after = flow->last + 1;
+
+    if (!sql_token_is(flow->first - 1, "select distinct all by ,") ||
+        (sql_token_is(after, "collate") &&
+         (sql_token_is(after + 2, OPERATORS) ||
+          (after[2].kind == TOKEN_SYMBOL && !sql_token_is(after + 2, ", )")))))
+        return NULL;
+    if (after->kind != TOKEN_END && !sql_token_is(after, TERM_ENDS " collate") && !flow_alias(flow))
+        return NULL;
+    return rewrite_find(flow->first, -1, "select from group order partition limit values");
+}
+
+/* Returns whether the result columns of a SELECT are compared or renamed by a compound. */
+static bool rewrite_is_compound(const struct rewriter *rewriter, const struct sql_token *select)
+{
+    const struct sql_token *first =
+        select->open ? select->open + 1 : rewriter->texts[rewriter->current]->first;
+    const struct sql_token *token = rewrite_find(first, 1, COMPOUND);
+    bool is_last = !select->open && (rewriter->current == 1 || !rewriter->texts[1]->first);
+
+    if (!token)
+        return false;
+    while (token && sql_token_is(token + 1, "all"))
+        token = rewrite_find(token + 1, 1, COMPOUND " order");
+    return token || !is_last;
+}
+
+/* Follows the names in `WITH t(a, b) AS (`, which ends with the token `open`. */
+static void rewriter_follow_list(struct rewriter *rewriter, const struct sql_token *open)
+{
+    const struct sql_token *token = open - 1;
+
+    while (sql_token_is(token, "materialized not"))
+        token--;
+    if (!sql_token_is(token, "as") || !sql_token_is(--token, ")"))
+        return;
+    for (const struct sql_token *name = token[-1].open + 1; name < token; name += 2)
+        rewriter_follow(rewriter, name->name);
+}
+
+/* Handles a flow that is a result column. Returns whether it continues as a scalar subquery. */
+static bool flow_select(struct rewriter *rewriter, struct flow *flow,
+                        const struct sql_token *select)
+{
+    const struct sql_token *open = select->open, *after = flow->last + 1;
+    const struct sql_token *alias = flow_alias(flow);
+    bool is_operand = open && !sql_usage_is_table(open);
+
+    if (alias) {
+        rewriter_follow(rewriter, alias->name);
+        rewriter_mark(rewriter, alias)->is_done = true;
+    }
+    if (is_operand && sql_token_is(open - 1, "in exists")) {
+        flow_wrap(rewriter, flow, WRAP_NUMBER);
+        return false;
+    }
+    rewriter->is_unfit |= sql_token_is(after, "collate") || rewrite_is_compound(rewriter, select);
+    if (is_operand) {
+        rewriter->is_unfit |= sql_token_is(rewrite_find(select, 1, ", from") ?: select, ",");
+        flow_extend(rewriter, flow, open, rewrite_close(open), false);
+        return true;
+    }
+    rewriter->is_unfit |= flow->is_number;
+    if (open)
+        rewriter_follow_list(rewriter, open);
+    return false;
+}
+
+/* Returns whether a flow is only a name that the SELECT of an ORDER BY defines. Within a function,
+ * a field of the same name would take precedence. */
+static bool flow_is_alias(const struct flow *flow, const struct sql_token *order)
+{
+    const struct sql_token *first = flow->first;
+
+    while (sql_token_is(first, "("))
+        first++;
+    for (const struct sql_token *token = order;
+         first == flow->name && token->kind != TOKEN_END && token->depth >= order->depth; token--)
+        if (token->depth == order->depth && sql_tokens_name(token, token + 1, flow->name->name) &&
+            sql_token_defines_name(token))
+            return true;
+    return false;
+}
+
+static void flow_sort(struct rewriter *rewriter, const struct flow *flow,
+                      const struct sql_token *order)
+{
+    if (flow_is_alias(flow, order)) {
+        rewriter->sorts_by_alias = true;
+        return;
+    }
+    if (flow->is_mixed)
+        flow_skip_blank(rewriter, flow, WRAP_FILLED);
+    flow_wrap(rewriter, flow, WRAP_RANK);
+}
+
+/* Returns the nearest token of the other operand if <, <=, >, >= or BETWEEN begins (for a `step` of
+ * 1) or ends at a token, and otherwise NULL. */
+static const struct sql_token *rewrite_range(const struct sql_token *token, int step)
+{
+    unsigned signs = 0;
+
+    token += step > 0 && sql_token_is(token, "not");
+    token -= step < 0 && sql_token_is(token, "and") && sql_token_is(token - 2, "between") ? 2 : 0;
+    for (; sql_token_is(token, "< > = between"); token += step)
+        signs += !sql_token_is(token, "=");
+    return signs == 1 && !(step < 0 && sql_token_is(token, "-")) ? token : NULL;
+}
+
+/* Returns whether =, <> or IN compares a flow only with strings. */
+static bool flow_equals_strings(const struct flow *flow)
+{
+    const struct sql_token *token = flow->last + 1;
+
+    if (sql_token_is(flow->first - 1, "=") && flow->first[-2].kind == TOKEN_STRING)
+        return true;
+    while (sql_token_is(token, "= ! < > not in"))
+        token++;
+    if (!sql_token_is(token - 1, "in"))
+        return sql_token_is(token - 1, "= >") && token->kind == TOKEN_STRING;
+    while (sql_token_is(token, "( ,") && token[1].kind == TOKEN_STRING)
+        token += 2;
+    return sql_token_is(token, ")");
+}
+
+/* Returns whether a flow is one of the names in `a = b`. A join needs them without functions to use
+ * a hash table, and may mean either their numbers or their texts. */
+static bool flow_is_joined(const struct flow *flow)
+{
+    const struct sql_token *before = flow->first - 1, *after = flow->last + 1;
+
+    return flow->last == flow->name &&
+           ((sql_token_is(after, "=") && sql_token_is_name(after + 1) &&
+             !sql_token_is(after + 1, "true false") && !sql_token_is(after + 2, "( + - * /")) ||
+            (sql_token_is(before, "=") && sql_token_is_name(before - 1)));
+}
+
+/* Handles a flow that is the operand of an operator or function. */
+static void flow_consume(struct rewriter *rewriter, const struct flow *flow)
+{
+    const struct sql_token *before = flow->first - 1, *open = flow->first->open;
+    const struct sql_token *after = flow->last + (sql_token_is(flow->last + 1, "collate") ? 3 : 1);
+    const struct sql_token *other = rewrite_range(after, 1) ?: rewrite_range(before, -1);
+    bool is_argument =
+        open && sql_token_is(before, "( , distinct") && sql_token_is(after, ") , as");
+    const struct sql_token *call = is_argument ? open - 1 : &(struct sql_token){};
+    unsigned use = sql_usage_conversion(before, after);
+
+    if (use == USE_CHARACTERS || sql_token_is(before, "like glob") ||
+        sql_token_is(call, TEXT_FUNCTIONS) ||
+        (!use && (other ? other->kind == TOKEN_STRING : flow_equals_strings(flow)))) {
+        rewriter->is_unfit |= flow->is_number;
+        flow_wrap(rewriter, flow, WRAP_STORED);
+        return;
+    }
+    if (use == USE_ARITHMETIC || other)
+        flow_skip_blank(rewriter, flow, WRAP_CHECK);
+    else if (sql_token_is(call, "count cast"))
+        flow_skip_blank(rewriter, flow, WRAP_FILLED);
+    rewriter->is_unfit |= flow_is_joined(flow) || sql_token_is(call, "using");
+    if (!sql_token_is(call, "count"))
+        flow_wrap(rewriter, flow, WRAP_NUMBER);
+}
+
+static void rewriter_mention(struct rewriter *rewriter, const struct sql_token *name)
+{
+    struct flow flow = flow_at(name);
+    const struct sql_token *clause;
+
+    do {
+        while (flow_widen(rewriter, &flow))
+            continue;
+        clause = flow_clause(&flow);
+    } while (clause && sql_token_is(clause, "select") && flow_select(rewriter, &flow, clause));
+    if (!clause || sql_token_is(clause, "from limit values"))
+        flow_consume(rewriter, &flow);
+    else if (sql_token_is(clause, "order"))
+        flow_sort(rewriter, &flow, clause);
+}
+
+static bool rewrite_is_mention(const struct sql_token *name)
+{
+    const struct sql_token *close = name + 1;
+
+    while (sql_token_is(close, ",") && sql_token_is_name(close + 1))
+        close += 2;
+    if (sql_token_is(close, ")") && sql_token_is(close + 1, "as") &&
+        sql_token_is(close + 2, "( not materialized"))
+        return false; /* WITH t(name) AS ( */
+    return sql_token_may_be_column(name) && !sql_token_is_table(name) &&
+           !(sql_token_is(name + 1, "as") && sql_token_is(name + 2, "( not materialized"));
+}
+
+/* Finds the places where a statement uses columns without their names. */
+static void rewriter_survey(struct rewriter *rewriter)
+{
+    const struct sql_text *text = rewriter->texts[rewriter->current];
+
+    for (const struct sql_token *token = text->first; token < text->end; token++) {
+        const struct sql_token *open = token->open;
+
+        rewriter->is_unfit |= sql_token_is(token, "natural") ||
+                              (sql_token_is(token, "in") && !sql_token_is(token + 1, "("));
+        if (token->kind == TOKEN_NUMBER && sql_token_is(token - 1, "by ,") &&
+            !rewriter->sorts_by_alias && (!open || sql_token_is(open + 1, "select with")))
+            rewriter->sorts_by_alias = sql_token_is(
+                rewrite_find(token, -1, "select group order limit values") ?: token, "order");
+        if (token->kind == TOKEN_QUOTED && memchr(token->name.data, '(', token->name.size))
+            rewriter_mark(rewriter, token)->is_followed = true; /* such as "max(v)" */
+        if (!sql_token_is_star(token) || (open && sql_token_is(open - 1, "exists")))
+            continue;
+        if (rewrite_is_compound(rewriter, token) || (open && !sql_usage_is_table(open)))
+            rewriter->is_unfit = true;
+        else if (open)
+            rewriter_follow_list(rewriter, open);
+    }
+}
+
+/* Handles the mentions that have been found since the last call, and returns their number. */
+static unsigned rewriter_pass(struct rewriter *rewriter)
+{
+    const struct sql_text *text = rewriter->texts[rewriter->current];
+    unsigned count = 0;
+
+    for (const struct sql_token *token = text->first; token < text->end && count <= MENTIONS_MAX;
+         token++) {
+        struct mark *mark = rewriter_mark(rewriter, token);
+
+        if (!mark->is_followed || mark->is_done)
+            continue;
+        mark->is_done = true;
+        count++;
+        if (rewrite_is_mention(token))
+            rewriter_mention(rewriter, token);
+    }
+    return count;
+}
+
+static void rewriter_run(struct rewriter *rewriter)
+{
+    unsigned total = 0, before;
+
+    for (rewriter->current = 0; rewriter->current < 2; rewriter->current++)
+        rewriter_survey(rewriter);
+    do {
+        before = total;
+        for (rewriter->current = 0; rewriter->current < 2; rewriter->current++)
+            total += rewriter_pass(rewriter);
+    } while (total > before && total <= MENTIONS_MAX);
+    rewriter->is_unfit |= total > MENTIONS_MAX;
+}
+
+static bool rewriter_open(struct rewriter *rewriter, const struct sql_plan *plan)
+{
+    static const struct sql_text NO_TEXT;
+
+    *rewriter = (struct rewriter){
+        .texts = {&plan->bound, plan->is_map_reduce ? &plan->bound_reduce : &NO_TEXT}};
+    rewriter->marks[0] =
+        calloc((size_t)(plan->bound.end - plan->bound.first) + 1, sizeof(struct mark));
+    rewriter->marks[1] = calloc((size_t)(plan->bound_reduce.end - plan->bound_reduce.first) + 1,
+                                sizeof(struct mark));
+    return rewriter->marks[0] && rewriter->marks[1];
+}
+
+static void rewriter_close(struct rewriter *rewriter)
+{
+    free(rewriter->marks[0]);
+    free(rewriter->marks[1]);
+}
+
+static bool rewriter_write(const struct rewriter *rewriter, unsigned index, struct sql_text *into)
+{
+    static const char *const OPENS[WRAPS] = {" \"#stored\"(", " \"#number\"(", " \"#rank\"(",
+                                             " \"#pair\"(",   " \"#check\"(",  " nullif("};
+    const struct sql_text *text = rewriter->texts[index];
+    sqlite3_str *out = sqlite3_str_new(NULL);
+    const char *copied = text->text;
+    bool is_ok;
+
+    for (const struct sql_token *token = text->first; token < text->end; token++) {
+        const struct mark *mark = &rewriter->marks[index][token - text->first];
+        const char *start = (const char *)token->text.data;
+
+        sqlite3_str_append(out, copied, (int)(start - copied));
+        for (unsigned wrap = 0; wrap < WRAPS; wrap++)
+            sqlite3_str_appendall(out, mark->opens >> wrap & 1 ? OPENS[wrap] : "");
+        sqlite3_str_append(out, start, (int)token->text.size);
+        copied = start + token->text.size;
+        for (unsigned wrap = WRAPS; wrap-- > 0;) {
+            if (!(mark->closes >> wrap & 1))
+                continue;
+            if (wrap == WRAP_RANK || wrap == WRAP_CHECK)
+                sqlite3_str_appendf(out, ", '%.*q'", (int)mark->name->name.size,
+                                    mark->name->name.data);
+            sqlite3_str_appendall(out, wrap == WRAP_FILLED ? ", '')" : ")");
+        }
+    }
+    sql_text_close(into);
+    is_ok = sqlite3_str_errcode(out) == SQLITE_OK &&
+            sql_text_open(into, slice_of(sqlite3_str_value(out), (size_t)sqlite3_str_length(out)));
+    sqlite3_free(sqlite3_str_finish(out));
+    return is_ok;
+}
+
+bool sql_rewrite_fits(const struct sql_plan *plan, struct sql_column *column)
+{
+    struct rewriter rewriter;
+    bool is_ok = rewriter_open(&rewriter, plan);
+
+    if (is_ok) {
+        rewriter_follow(&rewriter, slice_text(column->name));
+        rewriter_run(&rewriter);
+    }
+    rewriter_close(&rewriter);
+    column->is_checked = rewriter.has_checks;
+    return is_ok && !rewriter.is_unfit &&
+           !(rewriter.sorts_by_alias && (column->seen & SEEN_AMOUNT) && (column->uses & USE_ORDER));
+}
+
+bool sql_rewrite(struct sql_plan *plan)
+{
+    struct rewriter rewriter;
+    bool is_ok = rewriter_open(&rewriter, plan), is_needed = false;
+
+    for (uint32_t i = 0; is_ok && i < plan->input_count; i++) {
+        const struct sql_table *table = &plan->inputs[i].table;
+
+        array_each (const struct sql_column, column, table->columns, table->count) {
+            if (column->is_numeric)
+                rewriter_follow(&rewriter, slice_text(column->name));
+            is_needed |= column->is_numeric;
+            rewriter.has_pairs |= column->is_paired;
+        }
+    }
+    if (is_needed) {
+        rewriter_run(&rewriter);
+        is_ok = !rewriter.is_unfit && rewriter_write(&rewriter, 0, &plan->rewritten) &&
+                (!plan->is_map_reduce || rewriter_write(&rewriter, 1, &plan->rewritten_reduce));
+    }
+    plan->run = is_needed ? &plan->rewritten : &plan->bound;
+    plan->run_reduce = is_needed ? &plan->rewritten_reduce : &plan->bound_reduce;
+    rewriter_close(&rewriter);
+    return is_ok;
+}

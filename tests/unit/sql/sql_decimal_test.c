@@ -1,0 +1,214 @@
+/* sql_decimal_test.c: numbers that are stored as strings, as in CSV files, hashes and counters. */
+#include <stdio.h>
+
+#include "sql_fixture.h"
+#include "sql_private.h"
+#include "test.h"
+
+static struct sql_fixture fixture;
+
+static const char *const FIELDS[] = {"shop", "price", "v", "zip", "note"};
+static const char *const ROWS[][6] = {{"a", "x", "9.50", "1.10", "10115", "12"},
+                                      {"b", "x", "25", "1.1", "01234", "unknown"},
+                                      {"c", "y", "300.00", "2", "", "9"},
+                                      {"d", "y", "", "1.9", "09999", ""},
+                                      {"e", "y", "9.50", "-0", "80331", "100"}};
+
+/* Statements, each with its rows, in which ' stands for ", or with a part of its error. */
+static const char *const CASES[][2] = {
+    /* A value comes back as it was stored. */
+    {"SELECT v FROM t ORDER BY v, key", "[['-0'],['1.10'],['1.1'],['1.9'],['2']]"},
+    {"SELECT price FROM t ORDER BY 1 DESC LIMIT 3", "[['300.00'],['25'],['9.50']]"},
+    {"SELECT t.price AS p FROM t ORDER BY p LIMIT 2", "[[''],['9.50']]"},
+    {"SELECT price FROM t ORDER BY 1 COLLATE NOCASE DESC LIMIT 2", "[['300.00'],['25']]"},
+    {"SELECT price v FROM t ORDER BY v COLLATE NOCASE DESC LIMIT 2", "[['300.00'],['25']]"},
+    {"SELECT price v FROM t ORDER BY (v) DESC LIMIT 2", "[['300.00'],['25']]"},
+    {"SELECT price p FROM t WHERE p > 100", "[['300.00']]"},
+    {"SELECT price, price * 2 FROM t WHERE key = 'a'", "[['9.50',19.0]]"},
+    {"SELECT v FROM (SELECT * FROM t ORDER BY price DESC LIMIT 1)", "[['2']]"},
+    {"SELECT * FROM (SELECT key, price FROM t) WHERE price = 300", "[['c','300.00']]"},
+    {"WITH c(p) AS (SELECT price FROM t) SELECT p FROM c WHERE p > 100", "[['300.00']]"},
+    {"SELECT (SELECT max(price) FROM t)", "[['300.00']]"},
+    {"SELECT \"nullif(v, '')\" + 1 FROM (SELECT nullif(v, '') FROM t WHERE v = 2)", "[[3]]"},
+    {"SELECT price FROM t WHERE price = (SELECT max(price) FROM t)", "[['300.00']]"},
+    {"SELECT price FROM t WHERE price IN (SELECT max(price) FROM t)", "[['300.00']]"},
+    {"SELECT price FROM (SELECT price, rank() OVER (PARTITION BY shop ORDER BY price DESC) r FROM "
+     "t) WHERE r = 1 ORDER BY price",
+     "[['25'],['300.00']]"},
+    {"SELECT lag(v, 1, 0) OVER (ORDER BY key) w FROM t WHERE v > 1 ORDER BY w",
+     "[[0],['1.1'],['1.10'],['2']]"},
+    {"SELECT CASE WHEN price > 20 THEN price ELSE 30 END p FROM t WHERE key < 'd' ORDER BY p",
+     "[['25'],[30],['300.00']]"},
+    {"SELECT json_array(v), v || '!', CAST(v AS text) FROM t WHERE v > 1 AND v LIKE '%0'",
+     "[['[\\'1.10\\']','1.10!','1.10']]"},
+    {"SELECT max(price) FROM t UNION ALL SELECT min(price) FROM t", "[['300.00'],['9.50']]"},
+    {"{\"map\":\"SELECT max(price) p FROM t\",\"reduce\":\"SELECT max(p) FROM map WHERE p > 9\"}",
+     "[['300.00']]"},
+    {"SELECT a.price FROM t a JOIN t b ON a.key = b.key WHERE a.price > 100", "[['300.00']]"},
+    {"SELECT a.price FROM t a JOIN t b ON a.key = b.key WHERE a.price = 300", "[['300.00']]"},
+    /* Different strings are different groups, in the order of their numbers. */
+    {"SELECT price, count(*) FROM t GROUP BY price ORDER BY price",
+     "[['',1],['9.50',2],['25',1],['300.00',1]]"},
+    {"SELECT DISTINCT v FROM t WHERE v > 1 ORDER BY 1", "[['1.1'],['1.10'],['1.9'],['2']]"},
+    {"SELECT count(DISTINCT v), max(v) FROM t", "[[5,'2']]"},
+    /* An empty string among numbers is a missing value. */
+    {"SELECT min(price), max(price), sum(price), avg(price), count(price), median(price) FROM t",
+     "[['9.50','300.00',344.0,86.0,4,17.25]]"},
+    {"SELECT count(price) FROM t", "[[4]]"},
+    {"SELECT avg(price) FROM t", "[[86.0]]"},
+    {"SELECT avg(CAST(price AS real)) FROM t", "[[86.0]]"},
+    {"SELECT avg(coalesce(price, 1)) FROM t", "[[69.0]]"},
+    {"SELECT key, min(price) FROM t WHERE shop = 'y'", "[['e','9.50']]"},
+    {"SELECT shop, max(price) m FROM t GROUP BY shop HAVING m > 20 ORDER BY m DESC",
+     "[['y','300.00'],['x','25']]"},
+    {"SELECT key FROM t WHERE price > 100", "[['c']]"},
+    {"SELECT key FROM t WHERE 100 <= price", "[['c']]"},
+    {"SELECT key FROM t WHERE price > v * 100 ORDER BY key", "[['c'],['e']]"},
+    {"SELECT key FROM t WHERE price > 100 AND key = 'd'", "[]"},
+    {"SELECT key FROM t WHERE price NOT BETWEEN 9 AND 25", "[['c']]"},
+    {"SELECT price FROM t WHERE price IN (25, 300, 7) ORDER BY key", "[['25'],['300.00']]"},
+    {"SELECT key FROM t WHERE price = '' OR price > 100 ORDER BY key", "[['c'],['d']]"},
+    {"SELECT price + 1 FROM t WHERE key = 'd'", "[[null]]"},
+    /* Codes are text. */
+    {"SELECT zip FROM t ORDER BY zip", "[[''],['01234'],['09999'],['10115'],['80331']]"},
+    {"SELECT min(zip), max(zip), count(zip) FROM t", "[['01234','80331',4]]"},
+    {"SELECT zip FROM t WHERE zip IN ('01234', '09999') ORDER BY zip", "[['01234'],['09999']]"},
+    {"SELECT zip FROM t WHERE zip > '05000' ORDER BY zip", "[['09999'],['10115'],['80331']]"},
+    {"SELECT key FROM t WHERE zip > 2000", "unclear"},
+    /* Words are sorted after the numbers, and are never taken for one. */
+    {"SELECT note FROM t ORDER BY note", "[[''],['9'],['12'],['100'],['unknown']]"},
+    {"SELECT max(note) FROM t", "note has the text 'unknown'"},
+    {"SELECT avg(note) FROM t", "note has the text 'unknown'"},
+    {"SELECT key FROM t WHERE note > 10", "note has the text 'unknown'"},
+    {"SELECT max(note), sum(note) FROM t WHERE typeof(note) <> 'text'", "[['100',121]]"},
+    {"SELECT max(note) FROM t WHERE shop = 'y'", "[['100']]"},
+    {"SELECT max(note || '') FROM t", "[['unknown']]"},
+    /* A statement that would lose the stored text is refused. */
+    {"SELECT v FROM t UNION SELECT v FROM t ORDER BY 1", "unclear"},
+    {"SELECT max(v, 1) FROM t", "unclear"},
+    {"SELECT v + 0 FROM t WHERE v > 1 UNION SELECT 5 ORDER BY 1", "[[1.1],[1.9],[2],[5]]"}};
+
+static void expect(const char *text, const char *expected)
+{
+    json_auto_t *result =
+        text[0] == '{' ? sql_fixture_request(&fixture, text) : sql_fixture_query(&fixture, text);
+    char *actual;
+
+    if (!result && (expected[0] == '[' || !strstr(fixture.error.detail, expected)))
+        fail_msg("%s: %s", text, fixture.error.detail);
+    if (!result)
+        return;
+    actual = json_dumps(json_object_get(result, "rows"), JSON_COMPACT | JSON_REAL_PRECISION(12));
+    for (char *at = actual; (at = strchr(at, '"'));)
+        *at = '\'';
+    if (strcmp(actual, expected) != 0)
+        fail_msg("%s: %s, not %s", text, actual, expected);
+    free(actual);
+    if (json_array_size(json_object_get(result, "warnings")) > 0)
+        fail_msg("%s: %s", text,
+                 json_string_value(json_array_get(json_object_get(result, "warnings"), 0)));
+}
+
+static void expect_cases(void)
+{
+    for (unsigned round = 0; round < 3; round++) {
+        fixture.rows_max = round == 0 ? SQL_ROUND_ROWS : 1;
+        fixture.combines_early = round == 2;
+        for (size_t i = 0; i < SQL_COUNT(CASES); i++)
+            expect(CASES[i][0], CASES[i][1]);
+    }
+}
+
+TEST(test_strings_in_documents)
+{
+    sql_fixture_open(&fixture);
+    for (size_t i = 0; i < SQL_COUNT(ROWS); i++) {
+        json_auto_t *document = json_object();
+        char *text;
+
+        for (size_t field = 0; field < SQL_COUNT(FIELDS); field++)
+            json_object_set_new(document, FIELDS[field], json_string(ROWS[i][field + 1]));
+        text = json_dumps(document, 0);
+        sql_fixture_put(&fixture, "t", ROWS[i][0], text);
+        free(text);
+    }
+    expect_cases();
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_strings_in_maps)
+{
+    sql_fixture_open(&fixture);
+    for (size_t i = 0; i < SQL_COUNT(ROWS); i++) {
+        sql_fixture_row(&fixture, "t", slice_text(ROWS[i][0]),
+                        &(struct crdt_value){.kind = CRDT_MAP});
+        for (size_t field = 0; field < SQL_COUNT(FIELDS); field++) {
+            char name[32];
+            int size =
+                snprintf(name, sizeof(name), "%s%c\4%s%c\7", ROWS[i][0], 0, FIELDS[field], 0);
+
+            sql_fixture_row(&fixture, "t", slice_of(name, (size_t)size),
+                            &(struct crdt_value){.kind = CRDT_REGISTER,
+                                                 .body = slice_text(ROWS[i][field + 1])});
+        }
+    }
+    expect_cases();
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_counters_beside_other_values)
+{
+    sql_fixture_open(&fixture);
+    sql_fixture_put(&fixture, "t", "n:few", "9");
+    sql_fixture_put(&fixture, "t", "n:many", "9223372036854775807");
+    sql_fixture_put(&fixture, "t", "n:less", "9223372036854775806");
+    sql_fixture_put(&fixture, "t", "n:debt", "-10");
+    sql_fixture_put(&fixture, "t", "n:none", "");
+    sql_fixture_put(&fixture, "t", "session", "3fa9");
+    expect("SELECT value FROM t WHERE key LIKE 'n:%' ORDER BY 1",
+           "[[''],['-10'],['9'],['9223372036854775806'],['9223372036854775807']]");
+    expect("SELECT min(value), max(value) FROM t WHERE key LIKE 'n:%'",
+           "[['-10','9223372036854775807']]");
+    expect("SELECT max(value) FROM t", "value has the text '3fa9'");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_numbers_amounts_and_identifiers_beside_strings)
+{
+    sql_fixture_open(&fixture);
+    sql_fixture_put(&fixture, "t", "a", "{\"p\":10,\"n\":1,\"id\":\"3fa9\",\"cost\":\"$9\"}");
+    sql_fixture_put(&fixture, "t", "b",
+                    "{\"p\":\"9.50\",\"n\":\"\",\"id\":\"4000\",\"cost\":\"5\"}");
+    sql_fixture_put(&fixture, "t", "c", "{\"p\":-2.5,\"n\":3,\"id\":\"2000\",\"cost\":\"10\"}");
+    expect("SELECT p FROM t ORDER BY 1", "[[-2.5],['9.50'],[10]]");
+    expect("SELECT max(n), avg(n) FROM t", "[[3,2.0]]");
+    expect("SELECT id FROM t ORDER BY id", "[['2000'],['3fa9'],['4000']]");
+    expect("SELECT cost FROM t ORDER BY cost", "cost has the text '$9'");
+    expect("SELECT cost FROM t ORDER BY 1", "not a plain number");
+    expect("SELECT sum(cost) FROM t", "cost has the text '$9'");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_a_stream_allows_for_strings_that_it_has_not_met_yet)
+{
+    char key[16], text[300];
+
+    sql_fixture_open(&fixture);
+    fixture.rows_max = 200;
+    for (unsigned i = 0; i < 4000; i++) {
+        snprintf(key, sizeof(key), "k%u", i);
+        snprintf(text, sizeof(text), "{\"p\":7,\"text\":\"%0250u!\"}", 0);
+        sql_fixture_put(&fixture, "t", key, text);
+    }
+    for (unsigned i = 0; i < 4; i++) { /* most of these keys come after the first page */
+        json_auto_t *result = NULL;
+
+        snprintf(key, sizeof(key), "k%u", i);
+        sql_fixture_put(&fixture, "t", key, "{\"p\":\"\"}");
+        result = sql_fixture_query(&fixture, "SELECT p, text FROM t WHERE p > 5");
+        assert_int_equal(json_array_size(json_object_get(result, "rows")), 3999);
+        assert_true(fixture.pages > 1);
+        sql_fixture_put(&fixture, "t", key, text);
+    }
+    sql_fixture_close(&fixture);
+}
