@@ -116,6 +116,7 @@ enum status crdt_object_encode(const struct crdt_object *object, struct writer *
 /* --- keys with one order (crdt_order.c), docs/internals/order.md. A row of such a key holds one
  * version and, for as long as somebody else may write the next, a promise. */
 
+#define CRDT_FENCE_ACTOR UINT64_C(0xFFFFFFFFFFF5)    /* seen: see crdt_object_fence */
 #define CRDT_BALLOT_ACTOR UINT64_C(0xFFFFFFFFFFF6)   /* conditional writes of an eventual key */
 #define CRDT_MISDATED_ACTOR UINT64_C(0xFFFFFFFFFFF7) /* seen: see crdt_object_note_misdated */
 #define CRDT_LOSS_ACTOR UINT64_C(0xFFFFFFFFFFF8)     /* seen: see crdt_counter_note_loss */
@@ -285,6 +286,21 @@ struct slice crdt_copy_meta(const struct crdt_value *value);
 struct dot crdt_copy_original(const struct crdt_value *value);
 /* crdt_copy_find returns the value with the dot `original`, or a copy of it, or else NULL. */
 const struct crdt_value *crdt_copy_find(const struct crdt_object *object, struct dot original);
+
+/* --- forwarded writes that were abandoned (crdt_fence.c) */
+
+#define CRDT_ATTEMPT_MARK_SIZE 19u
+
+/* crdt_attempt_mark writes the start of the metadata for a value that `actor` writes for the
+ * attempt `id`. crdt_copy_meta removes this mark too. */
+void crdt_attempt_mark(struct dot id, uint64_t actor, struct writer *meta);
+/* crdt_object_abandon makes an object discard the values that are marked with `id`, or with an
+ * earlier id of the same actor. It fails like a merge. */
+enum status crdt_object_abandon(struct crdt_object *object, struct dot id) MUST_USE;
+/* An object's fence is the highest timestamp that an abandoned attempt may use, or 0. Later writes
+ * get higher ones. crdt_object_raise_fence fails like a merge. */
+uint64_t crdt_object_fence(const struct crdt_object *object);
+enum status crdt_object_raise_fence(struct crdt_object *object, uint64_t stamp) MUST_USE;
 
 /* --- rules (crdt_dvv.c), docs/internals/versions.md#dots */
 

@@ -154,6 +154,7 @@ struct sim_node {
     struct sim_event *timer;
     uint32_t overdue_runs; /* consecutive timer events after which the next was due at once */
     instant paused_until;
+    instant stepped; /* when it last handled an event */
     int64_t wall_offset_ms;
     uint64_t latest_wall_ms; /* the highest time that it has used lately: sim_gc_stepped */
     instant latest_wall_at;
@@ -292,7 +293,6 @@ struct sim_register {
     uint8_t kinds[4096];  /* enum sim_write_state of each number */
     bool deletes[4096];
     bool blinds[4096]; /* without a context: it discards what it finds, whenever it takes effect */
-    bool twice[4096];  /* an owner was asked in vain and then another */
     instant begun[4096];
     uint64_t etags[4096]; /* of the acknowledged write itself: a repeat by the edge has another */
     char context[CONTEXT_SIZE_MAX];

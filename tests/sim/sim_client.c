@@ -160,7 +160,7 @@ static void client_check_read(struct sim *sim, const struct sim_client *client,
                      number);
         if (!is_lone && client->is_floor_delete && number < client->floor &&
             !sim_replace_was_unsure(sim, reg->begun[number]) && reg->kinds[number] == WRITE_ACKED &&
-            value->etag == reg->etags[number])
+            (value->etag == reg->etags[number] || sim->plan.is_blind))
             sim_fail(sim, "D4: register %u shows %u, deleted by %u", client->key, number,
                      client->floor);
         newest = number > newest ? number : newest;
@@ -201,8 +201,6 @@ static void client_wrote(struct sim *sim, struct sim_client *client, const struc
 
     reg->is_busy = false;
     reg->kinds[client->sequence] = (uint8_t)state;
-    for (uint8_t i = 0; i < result->route_count; i++)
-        reg->twice[client->sequence] |= (result->route[i].roles & ROLE_FAILED) != 0;
     if (state != WRITE_ACKED)
         return;
     reg->acked = client->sequence;

@@ -303,6 +303,7 @@ void sim_step(struct sim *sim, struct sim_node *peer, struct event *event)
     uint64_t incarnation;
 
     ensure(peer->node && fx->count == 0);
+    peer->stepped = sim->now;
     event->now = sim_mono(sim, peer);
     event->wall_ms = sim_wall_ms(sim, peer);
     if (event->kind == EVENT_REQUEST)

@@ -74,6 +74,7 @@ bool node_away_send(struct node *node, struct node_task *task, uint64_t to, inst
                .fence = op->kv.fence.stamp,
                .once_by = op->kv.once.actor,
                .once = op->kv.once.stamp,
+               .attempts = node_fence_encode(node, task),
                .over = op->kv.over,
                .closes = op->kind == OP_DELETE ? op->kv.evicts : op->kv.closes,
                .writer = op->writer,

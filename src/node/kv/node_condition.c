@@ -11,6 +11,8 @@ void node_coord_refused(struct node *node, struct node_task *task, enum status s
     if (status == STATUS_MISSING && task->op.kv.update != UPDATE_EXPIRY && !task->op.kv.retime)
         outcome = (struct node_outcome){
             .status = STATUS_OK, .is_created = task->op.kv.has_removed && task->coord.is_created};
+    if (status == STATUS_STALE)
+        outcome.revision = task->away.needed_stamp;
     if (status == STATUS_PRECONDITION)
         outcome.object = blob_slice(task->object);
     if (task->coord.is_read_done)

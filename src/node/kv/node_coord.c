@@ -143,6 +143,8 @@ static enum status coord_change(struct node *node, struct node_task *task,
     uint64_t before = node->history.on_count > 0 ? crdt_object_time(object) : 0;
     enum status status = node_ballot_apply(node, task, object);
 
+    if (status == STATUS_OK)
+        status = node_fence_admits(node, task, object);
     if (status == STATUS_OK && node->history.on_count > 0)
         status = node_history_date(node, task->op.ns, object, before);
     if (status == STATUS_OK)
@@ -386,6 +388,10 @@ void node_coord_done(struct node *node, struct node_task *task, const struct quo
         return;
     }
     if (done->status == STATUS_CONFLICT && task->coord.sequenced.kind != 0) {
+        node_finish(node, task, &OUTCOME_CONTESTED);
+        return;
+    }
+    if (done->status == STATUS_OK && node_fence_endangers(node, task, done->total)) {
         node_finish(node, task, &OUTCOME_CONTESTED);
         return;
     }

@@ -107,7 +107,8 @@ static enum status coord_replace(struct node *node, struct node_task *task,
         context = &node->context;
         crdt_context_of_shown(seen, at, context);
     }
-    if (op->kind == OP_DELETE && object->value_count == 0 && !context)
+    if (op->kind == OP_DELETE && object->value_count == 0 && !context &&
+        task->away.abandoned.limit == 0)
         return STATUS_MISSING;
     if (op->kind == OP_PUT) {
         const struct crdt_value *old = task->coord.is_created ? NULL : &seen->values[at];
@@ -128,8 +129,10 @@ static enum status coord_replace(struct node *node, struct node_task *task,
             value.expires = CRDT_PURGED;
     }
     task->coord.dot = node_actor_dot(node, task, above);
-    status =
-        crdt_object_write(object, context, task->coord.dot.actor, task->coord.dot.stamp, &value);
+    status = context ? STATUS_OK : node_fence_replace(node, task, object, &value);
+    if (status == STATUS_OK)
+        status = crdt_object_write(object, context, task->coord.dot.actor, task->coord.dot.stamp,
+                                   &value);
     return status == STATUS_OK && node_op_is_purge(op)
                ? crdt_object_note_purge(object, task->coord.dot.stamp)
                : status;
@@ -163,11 +166,14 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
 {
     const struct op *op = &task->op;
     const struct crdt_object *seen;
-    enum status status = STATUS_OK;
+    enum status status;
     uint64_t above;
     uint16_t at;
 
     crdt_order_release(object);
+    status = node_fence_raise(task, object);
+    if (status != STATUS_OK)
+        return status;
     seen = node_seen(node, op, object);
     above = crdt_object_stamp_max(object);
 

@@ -3,10 +3,10 @@
  * link or declines is followed by the next. Repeating is safe: a PUT that ran twice shows its
  * equal values once, and deletes are idempotent. Nobody forwards what was forwarded.
  *
- * A write without a context discards whatever it finds when it takes effect, so one owner must be
- * done with it before the next begins: it is told the end of its turn, less MARGIN, as the deadline
- * and what comes after that is dropped (docs/internals/requests.md#deadlines). Until then nobody
- * else is asked, also when the link breaks.
+ * An eventual write that fails over leaves a fence for its abandoned attempt (node_fence.c). No
+ * quorum has that fence if the write fails or has the consistency `one`. So the attempt of a blind
+ * write also has a deadline, its timeout less MARGIN, and the next owner is not tried before then,
+ * even if the link breaks (docs/internals/requests.md#deadlines).
  *
  * Changes of a key with one order have names, and may go on at any time. So when one of them has
  * waited in vain for an owner that says nothing else either, all leave it, and it is asked last
@@ -85,6 +85,7 @@ bool node_forward_to(struct node *node, struct node_task *task, uint64_t to, boo
     instant until = forward_takes_turns(op) ? node->now + turn - turn / MARGIN : task->deadline;
 
     ensure(task->kind == TASK_CLIENT && task->away.to == 0);
+    node_fence_begin(node, task, turn);
     if (left < 1000 || !node_away_send(node, task, to, until))
         return false;
     task->away.to = to;
@@ -243,6 +244,8 @@ static void forward_again(struct node *node, struct node_task *task)
     bool was_away = task->away.to != 0;
 
     node_away_failed(node, task);
+    if (was_away)
+        node_fence_abandon(task);
     if (was_away && !node_idempotency_may_repeat(&task->op)) {
         node_task_fail(node, task, STATUS_DEADLINE); /* it may have been applied */
         return;
@@ -373,6 +376,19 @@ static bool forward_is_late_success(const struct node_task *task, uint64_t peer,
                                node_op_is_step(&task->op, TXN_ABORT)));
 }
 
+/* Repeats an eventual write whose limit was too low for its coordinator (node_fence.c). */
+static void forward_raise_limit(struct node *node, struct node_task *task,
+                                const struct message_op_reply *reply)
+{
+    task->away.needed_stamp = reply->revision;
+    if (reply->outcome == OUTCOME_NOT_STORED)
+        task->away.tries--;
+    else
+        node_fence_abandon(task);
+    heap_set(&node->timers, &task->timer.in_timers, task->deadline);
+    node_task_begin(node, task);
+}
+
 void node_forward_answered(struct node *node, uint64_t peer, const struct frame *frame,
                            const struct message *message)
 {
@@ -413,6 +429,10 @@ void node_forward_answered(struct node *node, uint64_t peer, const struct frame 
         task->away.tries = task->away.declines = 0;
         node_order_name(node, task, reply->revision);
         node_task_begin(node, task);
+        return;
+    }
+    if (status_from_wire(reply->status) == STATUS_STALE && task->away.attempt.limit != 0) {
+        forward_raise_limit(node, task, reply);
         return;
     }
     if (node_session_elsewhere(node, task, status_from_wire(reply->status)))

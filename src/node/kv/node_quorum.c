@@ -101,12 +101,14 @@ static void quorum_acked_too(struct node *node, uint64_t peer, struct slice requ
         quorum_acked(node, peer, read_u64(&in), status);
 }
 
-static void quorum_note_siblings(struct node *node, uint64_t request)
+static void quorum_note_siblings(struct node *node, uint64_t request, uint8_t siblings)
 {
     struct node_task *task = node_task_find(node, request);
 
-    if (task && node_task_runs(task))
-        task->coord.has_siblings = true;
+    if (!task || !node_task_runs(task))
+        return;
+    task->coord.has_siblings = true;
+    task->coord.is_below_fence |= siblings > 1;
 }
 
 /* An owner has promised a higher ballot to somebody else: the next one is above it. */
@@ -134,7 +136,7 @@ void node_quorum_answered(struct node *node, uint64_t peer, const struct frame *
         if (answer.status == STATUS_STALE)
             answer.status = STATUS_LAYOUT;
         if (message->put_ack.siblings)
-            quorum_note_siblings(node, frame->request);
+            quorum_note_siblings(node, frame->request, message->put_ack.siblings);
         quorum_acked(node, peer, frame->request, answer.status);
         quorum_acked_too(node, peer, message->put_ack.more, answer.status);
     } else if (message->kind == MESSAGE_OBJ) {

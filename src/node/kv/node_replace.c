@@ -120,7 +120,8 @@ static unsigned plan_count_equal(const struct crdt_object *object, const struct 
 
     array_each (const struct crdt_value, other, object->values, object->value_count)
         count += other->kind == value->kind && other->expires == value->expires &&
-                 slice_equal(other->meta, value->meta) && slice_equal(other->body, value->body);
+                 slice_equal(crdt_copy_meta(other), crdt_copy_meta(value)) &&
+                 slice_equal(other->body, value->body);
     return count;
 }
 

@@ -201,7 +201,7 @@ void node_replica_stored(struct node *node, struct node_task *task, enum status 
         node_sloppy_took(node, task);
     if (task->kind == TASK_PUT && status == STATUS_OK && task->replica.has_siblings)
         replica_ack_alone(node, task->origin, task->request,
-                          (struct message_put_ack){.siblings = 1});
+                          (struct message_put_ack){.siblings = 1 + task->replica.is_below_fence});
     else if (task->kind == TASK_PUT)
         replica_ack(node, task->origin, task->request, status);
     if (task->kind == TASK_MERGE)
@@ -224,8 +224,9 @@ static void replica_note_siblings(const struct node *node, struct node_task *tas
 {
     if (task->kind != TASK_PUT || task->request == 0 || task->origin == node->self)
         return;
-    task->replica.has_siblings =
-        node_object_has_conflict(merged) || merged->value_count > written->value_count;
+    task->replica.is_below_fence = crdt_object_fence(merged) > crdt_object_stamp_max(written);
+    task->replica.has_siblings = task->replica.is_below_fence || node_object_has_conflict(merged) ||
+                                 merged->value_count > written->value_count;
 }
 
 /* Writes the merge of the two objects. `is_known`: ours already includes theirs. */

@@ -78,6 +78,28 @@ void node_coord_wrote(struct node *node, const struct node_task *task,
 void node_coord_begin(struct node *node, struct node_task *task);
 bool node_coord_put(struct node *node, struct node_task *task);
 
+/* node_fence.c */
+/* Gives the next attempt of a forwarded write its id and its limit. */
+void node_fence_begin(struct node *node, struct node_task *task, uint64_t timeout_us);
+/* Notes that the latest attempt may still run, or may have been stored. */
+void node_fence_abandon(struct node_task *task);
+/* Convert the task's attempts to and from the field of MESSAGE_OP. */
+struct slice node_fence_encode(struct node *node, const struct node_task *task);
+void node_fence_decode(struct node_task *task, struct slice bytes);
+/* Stores the limit of the abandoned attempt, if any, in `object`. It fails like a merge. */
+enum status node_fence_raise(const struct node_task *task, struct crdt_object *object);
+/* Prepares a blind write of `value` under coord.dot: marks the value with its attempt, and makes
+ * `object` discard the value of the abandoned one. It fails like a merge. */
+enum status node_fence_replace(struct node *node, const struct node_task *task,
+                               struct crdt_object *object, struct crdt_value *value);
+/* Checks the write that the task has applied to `object`. STALE: it must not be stored, because its
+ * attempt may have been abandoned; away.needed_stamp is set. */
+enum status node_fence_admits(struct node *node, struct node_task *task,
+                              const struct crdt_object *object);
+/* Returns whether an abandoned attempt can still replace the write that a quorum has just stored.
+ */
+bool node_fence_endangers(const struct node *node, const struct node_task *task, uint8_t replicas);
+
 /* node_forward.c */
 bool node_forward_is_first(struct node *node, const struct node_task *task,
                            const struct place_owners *owners, uint8_t rank);

@@ -109,6 +109,7 @@ void node_task_asked(struct node *node, uint64_t peer, const struct frame *frame
     }
     task->origin = peer;
     task->request = frame->request;
+    node_fence_decode(task, asked->attempts);
     if (node->is_founded)
         node_task_hash(node, task);
     node_task_timed(node, task, frame->deadline_ms);

@@ -107,7 +107,7 @@ void node_value_show(const struct crdt_value *value, struct result_value *shown)
                                    .is_tombstone = value->kind == CRDT_TOMBSTONE,
                                    .type = (uint8_t)value->kind,
                                    .size = value->body_size,
-                                   .meta = value->meta,
+                                   .meta = crdt_copy_meta(value),
                                    .body = value->body};
     if (crdt_value_is_removal(value)) {
         shown->expires_ms = shown->size = 0;

@@ -70,6 +70,12 @@ struct task_old {
     enum { RETURNING_UNKNOWN, RETURNING_LOADING, RETURNING_KEPT, RETURNING_PURGED } returning : 8;
 };
 
+/* One attempt of a forwarded eventual write (node_fence.c). */
+struct task_attempt {
+    struct dot id;
+    uint64_t limit; /* the highest timestamp that it may write; 0: there is no such attempt */
+};
+
 /* Where an operation is that another owner runs for us (node_away.c). */
 struct task_away {
     uint64_t to, too;             /* who has it; a slow read: a second one. 0: none */
@@ -78,6 +84,10 @@ struct task_away {
     uint64_t tried[REPLICAS_MAX]; /* owners it went to before */
     uint8_t tries, declines;      /* of them: owners that said no before anything was stored */
     link_id link;                 /* the main link to `to` when it was sent or queued */
+
+    struct task_attempt attempt;   /* the latest one; TASK_OP: the one that this task runs */
+    struct task_attempt abandoned; /* the latest one that the entry peer no longer waits for */
+    uint64_t needed_stamp;         /* for which a coordinator has found the limit too low */
 };
 
 /* The value of a write that replicas check for a second sequencer (node_sequencer.c). */
@@ -106,6 +116,7 @@ struct task_coord {
     bool is_root_sent;       /* the root of the element's collection may have been created */
     bool is_decided;         /* a Paxos round has committed `verdict` */
     bool has_siblings;       /* a replica has reported siblings with its acknowledgement */
+    bool is_below_fence;     /* or a fence that this peer lacked, and that is above the write */
     bool is_second;          /* the value under `dot` is written again, to replace its siblings */
     bool is_retracted;       /* or deleted again, because the key has another type */
     bool is_alone;           /* STEP_WRITE: nobody else owns the row, quorum does not know of it */
@@ -280,6 +291,7 @@ struct task_replica {
     struct hash16 digest; /* TASK_GET: of the asker's copy */
     bool is_fallback;     /* TASK_PUT: this peer stores the write for an unreachable owner */
     bool has_siblings;    /* TASK_PUT: the merged row has values beside the write */
+    bool is_below_fence;  /* TASK_PUT: the write is not later than the row's fence */
     struct sequenced sequenced;
     uint64_t ballot; /* TASK_PROMISE */
 };

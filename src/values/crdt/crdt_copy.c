@@ -19,6 +19,8 @@ struct slice crdt_copy_meta(const struct crdt_value *value)
 {
     struct slice meta = value->meta;
 
+    if (crdt_attempt_of(value).stamp != 0)
+        return slice_of(meta.data + CRDT_ATTEMPT_MARK_SIZE, meta.size - CRDT_ATTEMPT_MARK_SIZE);
     if (meta.size < CRDT_COPY_MARK_SIZE || value->actor == CRDT_ORDER_ACTOR ||
         memcmp(meta.data, MARK_HEAD, MARK_HEAD_SIZE) != 0)
         return meta;
@@ -36,7 +38,7 @@ static struct mark copy_mark_of(const struct crdt_value *value)
     struct mark own = {{value->actor, value->stamp}, value->stamp}, mark;
     struct reader in = reader_over(value->meta);
 
-    if (crdt_copy_meta(value).size == value->meta.size)
+    if (crdt_copy_meta(value).size + CRDT_COPY_MARK_SIZE != value->meta.size)
         return own;
     (void)read_slice(&in, MARK_HEAD_SIZE);
     if (read_u64(&in) != value->actor)

@@ -96,7 +96,7 @@ static const struct crdt_value *dvv_value_same(const struct crdt_value *a,
 {
     if (a->expires != b->expires)
         *is_corrupt = true;
-    else if (crdt_values_equal(a, b))
+    else if (crdt_values_equal(a, b) && slice_equal(a->meta, b->meta))
         return a;
     else if (a->expires == 0 || (a->kind != CRDT_TOMBSTONE && b->kind != CRDT_TOMBSTONE))
         *is_corrupt = true;
@@ -233,6 +233,13 @@ static void dvv_drop_deleted(struct crdt_object *object, const struct crdt_objec
     }
 }
 
+static void dvv_drop_abandoned(struct crdt_object *object)
+{
+    for (unsigned i = object->value_count; i-- > 0;)
+        if (crdt_attempt_is_abandoned(object, &object->values[i]))
+            dvv_drop(object, i);
+}
+
 enum status crdt_object_merge(struct crdt_object *into, const struct crdt_object *other)
 {
     CRDT_SCRATCH struct crdt_object out;
@@ -245,6 +252,7 @@ enum status crdt_object_merge(struct crdt_object *into, const struct crdt_object
     if (status != STATUS_OK)
         return status;
     dvv_drop_deleted(&out, into, other);
+    dvv_drop_abandoned(&out);
     crdt_object_copy(into, &out);
     return STATUS_OK;
 }
@@ -471,6 +479,7 @@ enum status crdt_object_write(struct crdt_object *object, const struct crdt_cont
         status = dvv_append(&after, &own);
     if (status != STATUS_OK)
         return status;
+    dvv_drop_abandoned(&after);
     /* Totals of counters are no siblings: there is one per actor, and entries are bounded. */
     if (after.value_count > SIBLINGS_MAX && after.value_count > object->value_count &&
         value->kind != CRDT_COUNTER && value->kind != CRDT_END && !crdt_value_is_removal(&own))

@@ -388,7 +388,7 @@ uint64_t crdt_object_ballot(const struct crdt_object *object)
     return order_seen(object, CRDT_BALLOT_ACTOR);
 }
 
-static enum status order_note(struct crdt_object *object, uint64_t actor, uint64_t seen)
+enum status crdt_object_note(struct crdt_object *object, uint64_t actor, uint64_t seen)
 {
     CRDT_SCRATCH struct crdt_object note;
 
@@ -401,15 +401,15 @@ static enum status order_note(struct crdt_object *object, uint64_t actor, uint64
 enum status crdt_object_note_time(struct crdt_object *object, uint64_t time)
 {
     uint64_t before = order_seen(object, CRDT_TIME_ACTOR); /* it may come from a causal context */
-    enum status status = order_note(object, CRDT_AHEAD_ACTOR, crdt_object_stamp_max(object));
+    enum status status = crdt_object_note(object, CRDT_AHEAD_ACTOR, crdt_object_stamp_max(object));
 
     time = time > before ? time : before + 1;
-    return status == STATUS_OK ? order_note(object, CRDT_TIME_ACTOR, time) : status;
+    return status == STATUS_OK ? crdt_object_note(object, CRDT_TIME_ACTOR, time) : status;
 }
 
 enum status crdt_object_note_misdated(struct crdt_object *object)
 {
-    return order_note(object, CRDT_MISDATED_ACTOR, crdt_object_time(object));
+    return crdt_object_note(object, CRDT_MISDATED_ACTOR, crdt_object_time(object));
 }
 
 /* Older versions make no note. Their write shows as a time far below its timestamp, but only until
@@ -461,7 +461,7 @@ bool crdt_object_is_purged(const struct crdt_object *object)
 
 enum status crdt_object_note_purge(struct crdt_object *object, uint64_t stamp)
 {
-    return order_note(object, CRDT_PURGE_ACTOR, stamp);
+    return crdt_object_note(object, CRDT_PURGE_ACTOR, stamp);
 }
 
 uint64_t crdt_object_last_purge(const struct crdt_object *object)
@@ -481,7 +481,7 @@ uint64_t crdt_object_restores(const struct crdt_object *object)
 
 enum status crdt_object_count_restore(struct crdt_object *object)
 {
-    return order_note(object, CRDT_RESTORE_ACTOR, crdt_object_restores(object) + 1);
+    return crdt_object_note(object, CRDT_RESTORE_ACTOR, crdt_object_restores(object) + 1);
 }
 
 /* --- operations that are in the value */

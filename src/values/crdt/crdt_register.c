@@ -12,8 +12,8 @@ static const uint8_t register_digest_key[HASH_SEED_SIZE] = "gossamer digest";
 
 bool crdt_values_equal(const struct crdt_value *a, const struct crdt_value *b)
 {
-    return a->kind == b->kind && a->body_size == b->body_size && slice_equal(a->meta, b->meta) &&
-           slice_equal(a->body, b->body);
+    return a->kind == b->kind && a->body_size == b->body_size &&
+           slice_equal(crdt_copy_meta(a), crdt_copy_meta(b)) && slice_equal(a->body, b->body);
 }
 
 /* The total order of what is shown: values before tombstones, newer before older, ties by actor. */

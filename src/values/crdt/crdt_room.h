@@ -31,6 +31,13 @@ bool crdt_value_is_older(const struct crdt_value *a, const struct crdt_value *b)
 bool crdt_copy_is_replaced(const struct crdt_value *copy, const struct crdt_object *side,
                            const struct crdt_object *merged);
 
+/* crdt_attempt_of returns the id in the mark of a value (crdt_fence.c), or zero. */
+struct dot crdt_attempt_of(const struct crdt_value *value);
+/* Returns whether `object` must discard one of its values, because its attempt was abandoned. */
+bool crdt_attempt_is_abandoned(const struct crdt_object *object, const struct crdt_value *value);
+/* Raises what an object has seen of an actor, without adding a value. It fails like a merge. */
+enum status crdt_object_note(struct crdt_object *object, uint64_t actor, uint64_t seen) MUST_USE;
+
 /* crdt_object_pass is crdt_object_expire for who will write: ends that are to come stay. */
 uint16_t crdt_object_pass(struct crdt_object *object, uint64_t wall_ms);
 

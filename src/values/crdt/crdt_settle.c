@@ -71,6 +71,12 @@ bool crdt_mark_holds(const struct crdt_object *object, struct crdt_mark *mark)
         return entry && settle_total(object, entry) && entry->seen == mark->stamp;
     if (entry && entry->value_count > 0)
         return false;
+    array_each (const struct crdt_value, value, object->values, object->value_count) {
+        struct dot id = crdt_attempt_of(value);
+
+        if (id.actor == mark->actor && id.stamp <= mark->stamp)
+            return false; /* the entry still has to discard this value */
+    }
     mark->stamp = !entry ? 0 : crdt_entry_top(object, entry);
     return true;
 }

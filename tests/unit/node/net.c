@@ -38,7 +38,7 @@ void net_run(struct net *net, unsigned ms)
             struct event timer = {.kind = EVENT_TIMER};
 
             if (peer->node && peer->sleeps_until <= net->now &&
-                node_deadline(peer->node) <= net->now)
+                node_deadline(peer->node) <= net->now - peer->frozen_us)
                 net_step(net, peer, &timer);
         }
     }

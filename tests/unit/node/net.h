@@ -160,6 +160,7 @@ struct net_peer {
     const char *host;        /* NULL: one of its own */
     unsigned moves;          /* how often its address has changed; counts from its next start on */
     instant sleeps_until;    /* nothing happens to it before: what comes waits */
+    uint64_t frozen_us;      /* for which its clocks have stopped, in all */
     unsigned refusals;       /* writes that the disk has refused */
     unsigned full_until;     /* the disk is also full until it has refused so many */
     bool is_full;          /* a write is refused if one of its rows may not use what is kept free */

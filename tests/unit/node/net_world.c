@@ -509,8 +509,8 @@ void net_effect(struct net *net, struct net_peer *peer, const struct effect *eff
 
 void net_step(struct net *net, struct net_peer *peer, struct event *event)
 {
-    event->now = net->now;
-    event->wall_ms = NET_WALL_MS + net->now / 1000u + net->wall_ahead_ms[peer->index];
+    event->now = net->now - peer->frozen_us;
+    event->wall_ms = NET_WALL_MS + event->now / 1000u + net->wall_ahead_ms[peer->index];
     node_step(peer->node, event, &net->fx);
     node_flush(peer->node, &net->fx);
     for (uint32_t i = 0; i < net->fx.count; i++)
