@@ -222,7 +222,7 @@ void node_gc_heard(struct node *node, uint64_t peer, uint32_t partition, struct 
 /* Reads the next page. */
 void node_gc_purge_more(struct node *node, struct gc_round *round)
 {
-    round->item_count = round->at = round->pages = round->touched_count = 0;
+    round->item_count = round->at = round->pages = 0;
     buffer_clear(&round->keys, 0);
     node_gc_progress(node, round, GC_PURGE_READ);
     node_gc_read(node, round);

@@ -80,6 +80,7 @@ void node_gc_read(struct node *node, struct gc_round *round)
         ++round->pages <= 4 * GC_PAGES_MAX ? node_read_start(node, gc_loaded, &range) : NULL;
 
     ensure(round->state == GC_READ || round->state == GC_PURGE_READ);
+    memset(round->touched, 0, sizeof(round->touched)); /* this page shows all earlier commits */
     if (read)
         read->request = round->ref;
     else
@@ -88,31 +89,19 @@ void node_gc_read(struct node *node, struct gc_round *round)
 
 /* --- rows written while a round looks at them */
 
-static void touch_round(struct gc_round *round, uint64_t prefix)
-{
-    if (round->touched_count < GC_TOUCHED_MAX)
-        round->touched[round->touched_count] = prefix;
-    round->touched_count++; /* above the bound: the page is not to be trusted */
-    for (uint32_t i = 0; i < round->item_count; i++)
-        round->items[i].is_kept |= round->items[i].prefix == prefix;
-}
-
+/* The rows of one key share their hash prefix, so rows are distinguished by their ids. Otherwise
+ * the writes of a busy key would keep all of its retained versions, chunks and deleted elements. */
 void node_gc_touch(struct node *node, uint32_t partition, struct slice row_key)
 {
     struct gc_round *round = node_gc_round_of(node, partition);
+    uint64_t id;
 
-    if (round)
-        touch_round(round, bytes_load_u64(row_key.data));
-}
-
-static bool gc_is_touched(const struct gc_round *round, uint64_t prefix)
-{
-    uint32_t count = round->touched_count < GC_TOUCHED_MAX ? round->touched_count : GC_TOUCHED_MAX;
-
-    for (uint32_t i = 0; i < count; i++)
-        if (round->touched[i] == prefix)
-            return true;
-    return round->touched_count > GC_TOUCHED_MAX;
+    if (!round)
+        return;
+    id = node_gc_row_id(node, row_key);
+    bitmap_set(round->touched, (uint32_t)(id % GC_TOUCHED_BITS));
+    array_each (struct gc_item, item, round->items, round->item_count)
+        item->is_kept |= item->id == id;
 }
 
 /* --- rows */
@@ -156,7 +145,7 @@ static bool gc_is_queued(struct node *node, const struct gc_round *round,
                          const struct store_row *row)
 {
     return store_pending_get(node->pending, row->key) ||
-           gc_is_touched(round, bytes_load_u64(row->key.data));
+           bitmap_has(round->touched, (uint32_t)(node_gc_row_id(node, row->key) % GC_TOUCHED_BITS));
 }
 
 /* Returns whether a Paxos round must delete the value in object_a when it expires. Dropping the row
@@ -467,7 +456,8 @@ static void gc_row_older(struct node *node, struct gc_round *round, const struct
 {
     struct gc_item *item = &round->items[round->item_count];
 
-    *item = (struct gc_item){.prefix = bytes_load_u64(row->key.data)};
+    *item = (struct gc_item){.prefix = bytes_load_u64(row->key.data),
+                             .id = node_gc_row_id(node, row->key)};
     if (round->item_count == GC_ITEMS_MAX || gc_is_queued(node, round, row)) {
         round->is_again = true;
         return;

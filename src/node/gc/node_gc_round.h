@@ -13,7 +13,7 @@
 #define GC_OWN_MAX 3u              /* our own: the rest is for what others ask */
 #define GC_ITEMS_MAX 1000u         /* rows of one round */
 #define GC_KEYS_MAX (1u << 20)     /* bytes of row keys of one round */
-#define GC_TOUCHED_MAX 64u         /* rows written while a page is read; more end the round */
+#define GC_TOUCHED_BITS 8192u      /* of the filter of rows that are written while a page is read */
 #define GC_PAGES_MAX 64u           /* pages one round reads: where few rows are to be dropped */
 #define GC_MARKS_MAX 2048u         /* parts of rows that one round asks about */
 #define GC_AGAIN_US INSTANT_S(5)   /* before a round about a partition where one brought nothing */
@@ -88,8 +88,7 @@ struct gc_round {
     struct blob *prefixes; /* owned; READ: as in struct store_range; NULL: all rows are read */
     struct gc_mark *marks; /* owned: GC_MARKS_MAX, by item; NULL: none */
     uint32_t mark_count;
-    uint32_t touched_count;
-    uint64_t touched[GC_TOUCHED_MAX]; /* prefixes */
+    uint8_t touched[GC_TOUCHED_BITS / 8]; /* by row id; a collision only delays a row */
     /* Ours: set by all; another's drop: what goes. A bit per item, then one per mark. */
     uint8_t bits[(GC_ITEMS_MAX + GC_MARKS_MAX + 7) / 8];
 };

@@ -14,7 +14,9 @@ TEST(test_a_row_written_after_it_was_read_is_kept)
     assert_null(node_gc_begin(node, partition, node->self)); /* one round a partition */
     round->item_count = 2;
     round->items[0].prefix = bytes_load_u64(row_key.data);
-    round->items[1].prefix = round->items[0].prefix + 1;
+    round->items[0].id = node_gc_row_id(node, row_key);
+    round->items[1].prefix = round->items[0].prefix; /* another row of the same key */
+    round->items[1].id = round->items[0].id + 1;
     node_gc_touch(node, partition, row_key);
     assert_true(round->items[0].is_kept);
     assert_false(round->items[1].is_kept);
