@@ -55,6 +55,10 @@ void node_gc_boot_row(struct node *node, struct slice key, struct slice body);
 /* Notes a row that is being written, in case history needs it. */
 void node_gc_note_history(struct node *node, uint32_t partition, struct slice row_key,
                           const struct crdt_object *object);
+/* Returns whether a row is a retained version that no policy needs any more. A replica may drop
+ * such a row by itself, and does not fetch it from others. */
+bool node_gc_is_expired_version(struct node *node, struct slice ns, struct slice name,
+                                const struct crdt_object *object);
 /* Schedules rounds where namespaces with these bits (node_history_bit) have such rows. */
 void node_gc_release_history(struct node *node, uint64_t namespaces);
 /* Assumes that every partition has some, because they were not noted before a start. */

@@ -191,6 +191,7 @@ void node_gc_due_put(struct node *node, uint32_t partition, uint64_t due)
     ensure(partition < place_partition_max(node->place));
     node_gc_due_whole(node, partition, due);
     node_gc_expiry_by(node, partition, due);
+    node->state.gc->history[partition].has_expired |= due == 1;
     if (sync_dead(node->sync, partition) > 0)
         node->state.gc->agendas[partition].whole_ms = 1;
 }

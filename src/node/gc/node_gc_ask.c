@@ -106,10 +106,14 @@ void node_gc_release(struct node *node, const struct gc_round *round)
 void node_gc_collected(struct node *node, struct gc_round *round)
 {
     ensure(round->peer == node->self && round->item_count > 0);
+    memset(round->bits, 0xFF, sizeof(round->bits));
+    if (round->is_local) {
+        node_gc_drop(node, round);
+        return;
+    }
     if (round->newest < node->state.gc->reported[round->partition])
         round->newest = node->state.gc->reported[round->partition];
     round->newest = gc_stamp(node, round);
-    memset(round->bits, 0xFF, sizeof(round->bits));
     node_gc_progress(node, round, GC_ASK);
     gc_ask_more(node, round);
 }

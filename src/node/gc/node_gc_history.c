@@ -1,6 +1,56 @@
 /* node_gc_history.c: remembers which partitions have rows that history needs, so that rounds read
- * them again only when a horizon has moved. */
+ * them again only when a horizon has moved.
+ *
+ * While the replicas cannot vote, each drops the versions beyond the horizon in a **local round**
+ * (docs/internals/history.md#policies). They would otherwise fill quotas and disks. Such a version
+ * hides no other row, and nothing reads it, so it does no harm if another replica still has it. */
 #include "node_gc_impl.h"
+
+#define POLICIES_US INSTANT_S(5) /* to reconnect, and receive the policies of other peers */
+
+static void history_expired(struct node *node, uint32_t partition)
+{
+    node->state.gc->history[partition].has_expired = true;
+    node_gc_due_whole(node, partition, 1);
+}
+
+/* No other replica confirms the horizon, so this peer must not have missed a policy. The horizon
+ * must also be on disk, or a restart would let it serve reads that need the dropped versions. */
+static bool history_is_current(const struct node *node)
+{
+    instant since = node->woke > node->majority_since ? node->woke : node->majority_since;
+
+    return node->history.count > 0 && !node->is_cut && node->now >= since + POLICIES_US &&
+           node_replicated_is_saved(node, SUBSYSTEM_POLICIES);
+}
+
+/* The tombstone of a purged version hides that version, and so needs the votes. */
+bool node_gc_is_expired_version(struct node *node, struct slice ns, struct slice name,
+                                const struct crdt_object *object)
+{
+    return store_name_is_version(name) && !crdt_object_is_dead(object, 0) &&
+           crdt_object_stamp_max(object) <= node_history_horizon(node, ns) &&
+           history_is_current(node);
+}
+
+/* After a refusal, local rounds alternate with ordinary ones, which find out when it has ended. */
+bool node_gc_needs_local(struct node *node, uint32_t partition, const uint64_t *owners,
+                         unsigned count)
+{
+    const struct gc_history *history = &node->state.gc->history[partition];
+    bool is_stalled = count == 0;
+
+    if (!history->has_expired || node->history.count == 0 || node_lacks(node, partition) ||
+        !place_owns(node->place, partition, node->self))
+        return false;
+    for (unsigned i = 0; i < count; i++) {
+        const struct node_peer *peer = node_peer(node, owners[i]);
+
+        is_stalled |= !history->was_local && owners[i] != node->self &&
+                      ((peer && peer->is_shy) || node_available_is_recovering(node, owners[i]));
+    }
+    return is_stalled;
+}
 
 void node_gc_note_history(struct node *node, uint32_t partition, struct slice row_key,
                           const struct crdt_object *object)
@@ -14,7 +64,7 @@ void node_gc_note_history(struct node *node, uint32_t partition, struct slice ro
     if (need == HISTORY_NEEDED)
         node->state.gc->history[partition].namespaces |= bit;
     else if (need == HISTORY_OVER)
-        node_gc_due_whole(node, partition, 1);
+        history_expired(node, partition);
     else if (crdt_object_is_dead(object, 0))
         node->state.gc->history[partition].held = 0;
 }
@@ -25,7 +75,7 @@ bool node_gc_holds_history(struct node *node, uint32_t partition, struct slice r
     enum history_need need = node_history_need(node, row_key, &node->object_a, &bit);
 
     if (need == HISTORY_OVER)
-        node_gc_due_whole(node, partition, 1); /* until the other replicas agree */
+        history_expired(node, partition); /* until the other replicas agree */
     if (need != HISTORY_NEEDED)
         return false;
     node->state.gc->history[partition].namespaces |= bit;
@@ -39,7 +89,7 @@ void node_gc_release_history(struct node *node, uint64_t namespaces)
         if (!(node->state.gc->history[p].namespaces & namespaces))
             continue;
         node->state.gc->history[p].namespaces &= ~namespaces;
-        node_gc_due_whole(node, p, 1);
+        history_expired(node, p);
     }
 }
 

@@ -56,6 +56,12 @@ bool node_gc_range_of(struct node *node, struct gc_round *round, struct slice fi
 void node_gc_read(struct node *node, struct gc_round *round);
 bool node_gc_page(struct node *node, struct gc_round *round, const struct event *event);
 
+/* node_gc_history.c */
+/* Returns whether our next round in a partition should be local. `owners` are as returned by
+ * node_gc_owners. */
+bool node_gc_needs_local(struct node *node, uint32_t partition, const uint64_t *owners,
+                         unsigned count);
+
 /* node_gc_round.c */
 unsigned node_gc_owners(struct node *node, uint32_t partition, uint64_t owners[REPLICAS_MAX],
                         uint64_t *absent);

@@ -404,6 +404,25 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
     return ++round->item_count < GC_ITEMS_MAX;
 }
 
+/* Takes a row into a local round. False: the round is full. */
+static bool gc_row_local(struct node *node, struct gc_round *round, const struct store_row *row)
+{
+    struct gc_item *item = &round->items[round->item_count];
+    struct slice ns, name;
+
+    *item = (struct gc_item){.prefix = bytes_load_u64(row->key.data),
+                             .id = node_gc_row_id(node, row->key)};
+    if (!node_gc_decode(node, row) || !node_row_split(row->key, &ns, &name))
+        return true;
+    if (!node_gc_is_expired_version(node, ns, name, &node->object_a) ||
+        gc_is_queued(node, round, row)) {
+        if (!store_name_is_version(name) || !crdt_object_is_dead(&node->object_a, 0))
+            (void)node_gc_holds_history(node, round->partition, row->key);
+        return true;
+    }
+    return gc_item_fill(node, round, item, row) && ++round->item_count < GC_ITEMS_MAX;
+}
+
 /* Looks for a row among those that were asked about. Both come in the order of prefixes. */
 static void gc_row_asked(struct node *node, struct gc_round *round, const struct store_row *row)
 {
@@ -494,6 +513,7 @@ static bool gc_page_end(struct node *node, struct gc_round *round, bool is_full,
         node->state.gc->after = round->from;
         blob_drop(&node->state.gc->root);
         node->state.gc->root = blob_take(round->root);
+        node->state.gc->history[round->partition].has_expired |= round->is_local;
     }
     if (round->item_count > 0)
         node_gc_collected(node, round);
@@ -512,7 +532,7 @@ bool node_gc_page(struct node *node, struct gc_round *round, const struct event 
         node_gc_fail(node, round, status);
         return false;
     }
-    if (round->state == GC_READ && round->peer == node->self)
+    if (round->state == GC_READ && round->peer == node->self && !round->is_local)
         node_call_hooks(page_scanned, node, event->loaded.rows, event->loaded.count, &round->root);
     for (uint32_t i = 0; i < event->loaded.count && !is_full; i++) {
         const struct store_row *row = &event->loaded.rows[i];
@@ -522,6 +542,8 @@ bool node_gc_page(struct node *node, struct gc_round *round, const struct event 
         gc_key_set(&round->from, row->key, true);
         if (round->state == GC_PURGE_READ)
             gc_row_older(node, round, row);
+        else if (round->is_local)
+            is_full = !gc_row_local(node, round, row);
         else if (round->peer == node->self)
             is_full = !gc_row_own(node, round, row);
         else

@@ -124,7 +124,7 @@ struct gc_round *node_gc_round_of(struct node *node, uint32_t partition)
 #define NEXT(state) (1u << (state))
 static const uint16_t round_next[] = {[GC_FREE] = NEXT(GC_READ),
                                       [GC_READ] = NEXT(GC_READ) | NEXT(GC_ASK) | NEXT(GC_PROMISE) |
-                                                  NEXT(GC_PURGE_READ),
+                                                  NEXT(GC_DROP) | NEXT(GC_PURGE_READ),
                                       [GC_ASK] = NEXT(GC_DROP),
                                       [GC_PROMISE] = NEXT(GC_VOTE),
                                       [GC_VOTE] = NEXT(GC_DROP),
@@ -197,6 +197,7 @@ void node_gc_fail(struct node *node, struct gc_round *round, enum status status)
 {
     if (round->peer == node->self) {
         node_gc_due_again(node, round);
+        node->state.gc->history[round->partition].has_expired |= round->is_local;
         node->state.gc->is_rich = false;
         node->state.gc->again[round->partition] =
             node->now + prng_jitter(&node->prng, GC_AGAIN_US, 25);

@@ -2,6 +2,7 @@
  *
  *   our round     READ -> ASK -> DROP -> FREE         we are the first owner of the partition
  *   another's     READ -> PROMISE -> WORD -> DROP -> FREE
+ *   local         READ -> DROP -> FREE                expired history, without votes
  *   older rows    PURGE: PURGE_READ -> PURGE_DROP -> PURGE_READ .. -> FREE
  *
  * A round is bounded in memory and forgotten by a restart: nothing depends on its end. */
@@ -74,6 +75,7 @@ struct gc_round {
     struct gc_key from, until; /* READ: next page, end of the range (exclusive) */
     uint32_t pages;
     uint64_t newest;         /* stamp in the rows that were read */
+    bool is_local;           /* ours: it needs no votes (node_gc_history.c) */
     bool is_kept_back;       /* ours: a row stays for forgotten owners */
     bool is_again;           /* PURGE: rows went, or were on their way: it is read once more */
     bool is_told;            /* ours: the others heard of the drop */
@@ -137,6 +139,8 @@ struct node_gc {
     struct gc_history {
         uint64_t namespaces; /* those with rows that history needs, as node_history_bit */
         uint32_t held;       /* the dead rows among them, as of the last round */
+        bool has_expired;    /* a horizon may have passed versions since the last local round */
+        bool was_local;      /* our last round was */
     } *history;              /* owned: per partition */
     uint32_t unseen;         /* owners given up elsewhere, since the last change of the layout */
     struct {                 /* the ballots of partitions that have begun anew */

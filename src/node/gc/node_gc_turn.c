@@ -1,6 +1,6 @@
 /* node_gc_turn.c: which owner begins a round about which partition, and when (node_gc.c). The first
  * owner of a partition does, as soon as a row of it may be over: one is dead, or the time has come
- * that node_gc_settle.c keeps. One owner away, and nothing begins. */
+ * that node_gc_settle.c keeps. While an owner is down, only local rounds begin. */
 #include "node_gc_impl.h"
 #include "hint/node_hint.h"
 
@@ -47,6 +47,19 @@ static bool gc_is_turn(const struct node *node, uint32_t partition, const uint64
                          (node->now / GC_AGAIN_US + partition) % GC_TURNS == rank);
 }
 
+/* The agenda stays for the next ordinary round. So does the rest of one that this continues. */
+static void gc_start_local(struct node *node, struct gc_round *round, bool is_going)
+{
+    struct gc_history *history = &node->state.gc->history[round->partition];
+
+    round->is_local = round->is_told = true;
+    history->has_expired = false;
+    history->held = is_going ? history->held : 0;
+    node_gc_due_whole(node, round->partition, 1);
+    node_gc_range(node, round, is_going ? &node->state.gc->after : NULL);
+    node_gc_read(node, round);
+}
+
 /* Begins a round of ours. False: we are not the one to begin it, or may not now. */
 static bool gc_start(struct node *node, uint32_t partition)
 {
@@ -54,10 +67,11 @@ static bool gc_start(struct node *node, uint32_t partition)
     unsigned count = node_gc_owners(node, partition, owners, &absent);
     struct gc_round *round;
     bool is_going = node->state.gc->going == partition + 1, is_turn;
+    bool is_local = node_gc_needs_local(node, partition, owners, count);
 
     ensure(partition < place_partition_count(node->place));
     node->state.gc->going = is_going ? 0 : node->state.gc->going;
-    is_turn = count > 0 && (is_going || gc_is_turn(node, partition, owners, count));
+    is_turn = is_local || (count > 0 && (is_going || gc_is_turn(node, partition, owners, count)));
     round = is_turn ? node_gc_begin(node, partition, node->self) : NULL;
     if (is_going && !round)
         node_gc_due_whole(node, partition, 1); /* its rest was not read */
@@ -67,6 +81,11 @@ static bool gc_start(struct node *node, uint32_t partition)
     }
     if (!round)
         return true; /* enough is under way */
+    node->state.gc->history[partition].was_local = is_local;
+    if (is_local) {
+        gc_start_local(node, round, is_going);
+        return true;
+    }
     round->owner_count = (uint8_t)count;
     memcpy(round->owners, owners, count * sizeof(*owners));
     round->layout = place_layout(node->place);

@@ -281,6 +281,11 @@ static void replica_merge(struct node *node, struct node_task *task, enum status
         status = STATUS_OK;
     if (status == STATUS_OK && crdt_object_decode(replica_object(task), theirs) != STATUS_OK)
         status = STATUS_BAD;
+    if (status == STATUS_OK && task->kind == TASK_MERGE && ours->entry_count == 0 &&
+        node_gc_is_expired_version(node, task->op.ns, task->op.key, theirs)) {
+        node_replica_stored(node, task, STATUS_OK);
+        return;
+    }
     if (status == STATUS_OK && !node_sequencer_admits(node, task, ours, theirs))
         status = STATUS_CONFLICT;
     if (status == STATUS_OK && task->kind == TASK_PUT &&

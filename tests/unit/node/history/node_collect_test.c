@@ -54,3 +54,50 @@ TEST(test_Y7_the_history_of_a_busy_key_is_collected)
         net_delete(net);
     }
 }
+
+TEST(test_Y7_history_is_collected_while_a_replica_is_down)
+{
+    for (unsigned run = 0; run < 4; run++) {
+        const char *ns = HISTORY_SPACES[run % 2];
+        struct net *net = limited_net(ns);
+        unsigned down = 1 + run / 2;
+        uint64_t recent;
+
+        for (unsigned i = 0; i < 20; i++)
+            history_put(net, ns, "k", "before");
+        net_kill(net, down);
+        net_run(net, 3000);
+        overwrite(net, ns, 4000, 30);
+        recent = history_moment(net);
+        history_put(net, ns, "k", "last");
+        net_run(net, 10000);
+        assert_in_range(net->peers[0].node->bytes, 1, 2 * LIMIT);
+        assert_in_range(net->peers[3 - down].node->bytes, 1, 2 * LIMIT);
+        assert_int_equal(history_do(net, OP_GET, ns, "k", recent)->status, STATUS_OK);
+        assert_int_equal(net->reply.bodies[0][0], 'v');
+        net_boot(net, down);
+        gc_on(net, down);
+        net_run(net, 60000);
+        expect_collected(net, 3);
+        assert_int_equal(net->peers[down].node->keys, net->peers[0].node->keys);
+        net_delete(net);
+    }
+}
+
+TEST(test_Y7_turning_history_off_frees_its_space_while_a_replica_is_down)
+{
+    struct net *net = limited_net("strong");
+    struct op off = {.kind = OP_SPACE_PUT,
+                     .ns = slice_text("strong"),
+                     .space = {.is_patch = true, .has_history = true}};
+
+    for (unsigned i = 0; i < 100; i++)
+        history_put(net, "strong", "k", "v");
+    net_kill(net, 2);
+    net_run(net, 20000);
+    assert_true(net->peers[0].node->keys > 90);
+    assert_int_equal(net_do(net, 0, &off)->status, STATUS_OK);
+    net_run(net, 10000);
+    assert_in_range(node_quota_used(net->peers[0].node, off.ns), 1, 1000);
+    net_delete(net);
+}
