@@ -246,7 +246,7 @@ static struct quota_key quota_stored(struct sim *sim)
                 is_owner |= memcmp(&owners[o], node_self(peer->node), sizeof(owners[o])) == 0;
             if (!is_owner)
                 continue;
-            if (sim_disk_get(peer, row_key, &object))
+            if (sim_disk_get(peer, row_key, &object) && !crdt_object_is_dead(&object, 0))
                 size = (uint32_t)(row_key.size + STORE_RECORD_HEADER + crdt_object_size(&object));
             copies.least = size < copies.least ? size : copies.least;
             copies.most = size > copies.most ? size : copies.most;

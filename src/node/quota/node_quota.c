@@ -238,15 +238,15 @@ enum status node_quota_admits(struct node *node, const struct node_task *task,
 
     if (!quota || task->kind == TASK_RECORD || store_name_is_version(task->op.key))
         return STATUS_OK;
-    before = task->old.size ? name + task->old.size : 0;
-    after = name + crdt_object_size(object);
     data_after = node_quota_data(object);
+    before = task->old.size && data > 0 ? name + task->old.size : 0; /* tombstones do not count */
+    after = data_after > 0 ? name + crdt_object_size(object) : 0;
     /* The old value stays in the history, so only a write that shrinks it adds no data. */
     if (node_history_is_set(node, task->op.ns)) {
         before = 0;
         data = data_after >= data ? 0 : data;
     }
-    /* A small value can take fewer bytes than the tombstone that it replaces. It still counts. */
+    /* The row can shrink while its data grows, as when it loses metadata. That still counts. */
     if (data_after > data && data_after - data > grown)
         grown = data_after - data;
     if (grown > 0 && after < before + grown)

@@ -6,12 +6,12 @@
 
 #define COUNT_ERROR_US INSTANT_S(1) /* the disk refused a page */
 
-/* A namespace that evicts counts neither tombstones nor the versions that a backup retains.
- * Eviction cannot remove those, and would empty the namespace while garbage collection pauses. */
+/* Tombstones do not count, because no client can remove them while a replica is down. A namespace
+ * that evicts does not count the versions that a backup retains either, or it would be emptied. */
 static size_t count_bytes(const struct node_quota *quota, struct slice row_key, size_t bytes,
                           bool is_dead)
 {
-    return quota->evictor && (is_dead || store_key_is_version(row_key)) ? 0 : bytes;
+    return is_dead || (quota->evictor && store_key_is_version(row_key)) ? 0 : bytes;
 }
 
 /* --- what commits change */
@@ -135,13 +135,13 @@ static bool count_row(struct node *node, const struct store_row *stored)
     const struct node_walk *walk = &node->state.quotas->walk;
     struct crdt_object *object = &node->object_a;
     struct quota_row row = {.key = stored->key, .partition = walk->partition};
-    bool is_valid = quota && quota->evictor && node_row_decode(stored, object);
+    bool is_valid = quota && node_row_decode(stored, object);
 
     if (!quota)
         return true;
     row.after = count_bytes(quota, row.key, store_row_size(stored),
                             is_valid && crdt_object_is_dead(object, 0));
-    if (is_valid && row.after > 0)
+    if (is_valid && quota->evictor && row.after > 0)
         node_evict_found(node, quota->evictor, &row, object);
     if (!node_walk_is_noted(walk, row.key))
         quota->found += row.after;

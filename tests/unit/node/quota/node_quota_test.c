@@ -119,3 +119,27 @@ TEST(test_small_writes_to_a_full_strong_namespace_are_refused)
     assert_int_equal(quota_put(net, 0, "a", 1), STATUS_QUOTA);
     net_delete(net);
 }
+
+TEST(test_deleted_keys_do_not_fill_a_quota_while_a_replica_is_down)
+{
+    struct net *net = net_formed(3, 3);
+    char key[16];
+
+    quota_set(net, 0, 5000);
+    net_kill(net, 2);
+    net_run(net, 10000);
+    for (unsigned i = 0; i < 200; i++) {
+        struct op gone;
+
+        (void)snprintf(key, sizeof(key), "job%u", i);
+        gone = net_op(OP_DELETE, key, NULL);
+        assert_int_equal(quota_put(net, 0, key, 100), STATUS_OK);
+        assert_int_equal(net_do(net, 0, &gone)->status, STATUS_OK);
+        net_run(net, 20);
+    }
+    net_kill(net, 1);
+    net_boot(net, 1);
+    net_run(net, 10000);
+    assert_int_equal(node_quota_used(net->peers[0].node, slice_text("n")), 0);
+    net_delete(net);
+}
