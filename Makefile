@@ -125,7 +125,7 @@ extra_flags = $(foreach d,src/node src/host src/cli src/values/redis,$(if $(filt
 
 # Lua is linked statically, so that src/values/script can intercept calls inside it (docs/internals/scripts.md#counting-work).
 LUA_WRAPPED := luaS_newlstr luaH_next luaH_set luaH_setnum luaD_precall luaC_step luaC_fullgc luaL_pushresult \
-	lua_rawgeti lua_checkstack lua_lessthan lua_isnumber lua_tonumber lua_tointeger luaK_concat luaK_infix
+	lua_rawgeti lua_checkstack lua_lessthan lua_isnumber lua_tonumber lua_tointeger luaK_concat luaK_infix luaU_undump
 LIBS_lua := $(foreach f,$(LUA_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f)) -l:liblua5.1.a
 # So is SQLite, parts of which src/values/sql replaces (docs/internals/sql.md#private-parts-of-sqlite).
 SQLITE_WRAPPED := sqlite3AtoF sqlite3MemCompare sqlite3VdbeFindCompare sqlite3Fts3Init sqlite3Fts5Init sqlite3RtreeInit \

@@ -83,7 +83,10 @@ typedef bool script_execute(void *context, struct script *script, struct slice *
 /* Describes the script to run. Except for `slice_work` and `context`, nothing that this structure
  * points to needs to remain valid after script_new has returned. */
 struct script_input {
-    struct slice text;               /* This is the Lua source code. */
+    struct slice text; /* This is the Lua source code. */
+    /* The SHA-1 of the text in hexadecimal, if the caller knows it. The code cache then compares
+     * this instead of the text. */
+    struct slice sha;
     const struct slice *keys, *args; /* These become the Lua arrays KEYS and ARGV. */
     uint32_t key_count, arg_count;
     /* The text is a library, as for FUNCTION LOAD. The script runs its top level, and then calls
@@ -107,8 +110,7 @@ struct script_input {
      * pause. The script adds its work to the counter and pauses when the counter exceeds
      * SCRIPT_SLICE. The counter must outlive the script; reset it in each loop iteration. */
     uint64_t *slice_work;
-    /* If this is set, commands go here first. That saves two switches of the stack, each of which
-     * is a system call. */
+    /* If this is set, commands go here first. That saves two switches of the stack. */
     script_execute *execute;
     void *context;
 };

@@ -13,18 +13,10 @@
 #define CHECK_WORK 5000u        /* units between two checks, and the least between two pauses */
 #define BORROWED_MAX (8u << 10) /* bytes of a reply that is parsed without a pause */
 
-struct script *script_of(lua_State *lua)
-{
-    void *script;
-
-    lua_getallocf(lua, &script);
-    return script;
-}
-
 void script_wait(struct script *script, enum script_state state)
 {
     script->state = state;
-    script_stack_leave(&script->stack);
+    script_stack_leave(script->stack);
 }
 
 _Noreturn void script_stop(struct script *script, uint64_t bound, const char *unit)
@@ -128,16 +120,13 @@ struct script *script_new(const struct script_input *input, const struct script_
 {
     struct script *script = calloc(1, sizeof *script);
 
-    if (!script || !script_ready_take(script, script_code_cache_ready(input->code_cache))) {
-        free(script);
+    if (!script)
         return NULL;
-    }
-    if (!script_stack_init(script)) {
-        script_ready_give(script);
-        free(script);
-        return NULL;
-    }
     script->input = input;
+    if (!script_ready_take(script, script_code_cache_pool(input->code_cache))) {
+        script_delete(script);
+        return NULL;
+    }
     script->memory.max = bounds->memory;
     script->instructions_max = bounds->instructions;
     script->slice_work = input->slice_work;
@@ -152,7 +141,7 @@ struct script *script_new(const struct script_input *input, const struct script_
     script->is_describing = input->is_library && input->function.size == 0;
     script->execute = input->execute;
     script->context = input->context;
-    script_stack_enter(&script->stack);
+    script_stack_start(script->stack, script);
     return script;
 }
 
@@ -183,7 +172,7 @@ enum script_state script_resume(struct script *script, struct slice reply)
     if (script->state == SCRIPT_CALLING)
         life_take_reply(script, reply);
     if (script->state == SCRIPT_CALLING || script->state == SCRIPT_PAUSED) {
-        script_stack_enter(&script->stack);
+        script_stack_enter(script->stack);
         life_share(script);
     }
     return script->state;
@@ -232,6 +221,5 @@ void script_delete(struct script *script)
     free(script->heard_copy);
     script_free_all(&script->memory);
     script_ready_give(script);
-    script_stack_free(&script->stack);
     free(script);
 }

@@ -8,7 +8,7 @@
 #define TEXT_MIN 400u /* bytes; a shorter one is read as soon as it is found */
 
 struct script_code_cache {
-    struct script_ready *ready;
+    struct script_pool *pool;
     size_t size, max; /* bytes of code and text */
     struct texts_place {
         uint8_t sha[SHA1_SIZE];
@@ -21,8 +21,11 @@ struct script_code_cache *script_code_cache_new(size_t max)
 {
     struct script_code_cache *texts = calloc(1, sizeof *texts);
 
-    if (texts)
-        texts->max = max;
+    if (!texts || !(texts->pool = script_pool_new())) {
+        free(texts);
+        return NULL;
+    }
+    texts->max = max;
     return texts;
 }
 
@@ -37,13 +40,13 @@ void script_code_cache_delete(struct script_code_cache *texts)
 {
     for (unsigned i = 0; texts && i < PLACES; i++)
         free(texts->places[i].code);
-    script_ready_drop(texts ? texts->ready : NULL);
+    script_pool_drop(script_code_cache_pool(texts));
     free(texts);
 }
 
-struct script_ready **script_code_cache_ready(struct script_code_cache *texts)
+struct script_pool *script_code_cache_pool(const struct script_code_cache *texts)
 {
-    return texts ? &texts->ready : NULL;
+    return texts ? texts->pool : NULL;
 }
 
 static struct texts_place *texts_place_of(const struct script *script)
@@ -55,6 +58,17 @@ static struct texts_place *texts_place_of(const struct script *script)
     return &input->code_cache->places[hash_xxh64(0, input->text.data, input->text.size) % PLACES];
 }
 
+/* Loads bytecode. All that it creates is function prototypes and strings, which are constant. */
+VM_WRAP(void *, luaU_undump, (lua_State * lua, void *stream, void *buffer, const char *name))
+{
+    void *prototype;
+
+    script_of(lua)->memory.is_constant = true;
+    prototype = __real_luaU_undump(lua, stream, buffer, name);
+    script_of(lua)->memory.is_constant = false;
+    return prototype;
+}
+
 bool script_code_cache_load(struct script *script, uint8_t sha[SHA1_SIZE])
 {
     const struct texts_place *kept = texts_place_of(script);
@@ -64,10 +78,9 @@ bool script_code_cache_load(struct script *script, uint8_t sha[SHA1_SIZE])
         !slice_equal(script->input->text, slice_of(kept->code + kept->size, kept->text_size)))
         return false;
     memcpy(sha, kept->sha, SHA1_SIZE);
-    script_ready_extend(script);
     script->memory.is_opening = true; /* unlike the compiler, the loader leaves little garbage */
     is_loaded = luaL_loadbuffer(script->lua, (const char *)kept->code, kept->size, "=text") == 0;
-    script->memory.is_opening = false;
+    script->memory.is_opening = script->memory.is_constant = false; /* also after an error */
     return is_loaded;
 }
 

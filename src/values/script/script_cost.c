@@ -2,7 +2,7 @@
  * (docs/internals/scripts.md#counting-work). Every loop in Lua's libraries calls one of a few
  * primitives, such as luaH_next or lua_rawgeti. The linker redirects those calls here, so a script
  * can be paused or stopped in the middle of any library function. One unit is about 10 ns. */
-#include "script_lua.h"
+#include "script_room.h"
 
 #define HOOK_STEP                                                                                  \
     97                 /* instructions between two hooks; a prime, so that it samples loops fairly \
@@ -10,11 +10,6 @@
 #define LONG_TEXT 256u /* bytes; comparing or parsing a shorter string costs nothing extra */
 #define SMALL_TABLE 32 /* slots; the same for searching a table */
 #define NUMERIC " \t\n\v\f\r+-.0123456789"
-
-static struct script *cost_script(lua_State *lua)
-{
-    return vm_thread_of(lua)->global->script;
-}
 
 /* --- strings that are compared, or converted to numbers */
 
@@ -80,7 +75,7 @@ static const struct vm_value *cost_argument(lua_State *lua, int at)
 
 static void cost_conversion(lua_State *lua, int at)
 {
-    script_work(cost_script(lua), 1 + cost_of_parsing(cost_argument(lua, at)));
+    script_work(script_of(lua), 1 + cost_of_parsing(cost_argument(lua, at)));
 }
 
 VM_WRAP(int, lua_isnumber, (lua_State * lua, int at))
@@ -103,7 +98,7 @@ VM_WRAP(lua_Integer, lua_tointeger, (lua_State * lua, int at))
 
 VM_WRAP(int, lua_lessthan, (lua_State * lua, int a, int b))
 {
-    script_work(cost_script(lua),
+    script_work(script_of(lua),
                 1 + cost_of_comparing(cost_argument(lua, a), cost_argument(lua, b)));
     return __real_lua_lessthan(lua, a, b);
 }
@@ -140,7 +135,7 @@ static uint64_t cost_of_instruction(const struct vm_thread *thread)
 /* The next instruction is a sample of all since the last hook. */
 static void cost_hook(lua_State *lua, lua_Debug *unused)
 {
-    struct script *script = cost_script(lua);
+    struct script *script = script_of(lua);
     uint64_t count = (uint64_t)lua_gethookcount(lua);
 
     (void)unused;
@@ -153,7 +148,7 @@ static void cost_hook(lua_State *lua, lua_Debug *unused)
 
 void script_cost_begin(lua_State *lua)
 {
-    lua_sethook(lua, cost_hook, LUA_MASKCOUNT, cost_script(lua)->is_stepping ? 1 : HOOK_STEP);
+    lua_sethook(lua, cost_hook, LUA_MASKCOUNT, script_of(lua)->is_stepping ? 1 : HOOK_STEP);
 }
 
 /* One instruction on some strings takes milliseconds, which is too long to find by sampling. */
@@ -162,7 +157,7 @@ void script_cost_string(lua_State *lua, struct slice text)
     if (!cost_is_long_number(text) &&
         (text.size < 16 * LONG_TEXT || text.size * cost_zeros(text) / LONG_TEXT < 4096))
         return;
-    cost_script(lua)->is_stepping = true;
+    script_of(lua)->is_stepping = true;
     script_cost_begin(lua);
 }
 
@@ -170,7 +165,7 @@ void script_cost_string(lua_State *lua, struct slice text)
 
 VM_WRAP(int, luaD_precall, (lua_State * lua, struct vm_value *function, int results))
 {
-    script_work(cost_script(lua), 1 + (uint64_t)(vm_thread_of(lua)->top - function) / 2);
+    script_work(script_of(lua), 1 + (uint64_t)(vm_thread_of(lua)->top - function) / 2);
     return __real_luaD_precall(lua, function, results);
 }
 
@@ -178,14 +173,14 @@ VM_WRAP(int, luaD_precall, (lua_State * lua, struct vm_value *function, int resu
 VM_WRAP(int, lua_checkstack, (lua_State * lua, int count))
 {
     if (count > 0 && count <= LUAI_MAXCSTACK)
-        script_work(cost_script(lua), (uint64_t)count / 2);
+        script_work(script_of(lua), (uint64_t)count / 2);
     return __real_lua_checkstack(lua, count);
 }
 
 /* The last part of a result that the string library wrote one byte at a time. */
 VM_WRAP(void, luaL_pushresult, (luaL_Buffer * buffer))
 {
-    script_work(cost_script(buffer->L), 8 + (uint64_t)(buffer->p - buffer->buffer) / 4);
+    script_work(script_of(buffer->L), 8 + (uint64_t)(buffer->p - buffer->buffer) / 4);
     __real_luaL_pushresult(buffer);
 }
 
@@ -230,8 +225,8 @@ VM_WRAP(int, luaH_next, (lua_State * lua, struct vm_table *table, struct vm_valu
     int is_found = __real_luaH_next(lua, table, key);
     size_t to = is_found && from != SIZE_MAX ? cost_position(table, key) : slots;
 
-    script_work(cost_script(lua),
-                4 + cost_script(lua)->longest_chain + (from < to ? (to - from) / 6 : 0));
+    script_work(script_of(lua),
+                4 + script_of(lua)->longest_chain + (from < to ? (to - from) / 6 : 0));
     return is_found;
 }
 
@@ -240,7 +235,7 @@ VM_WRAP(int, luaH_next, (lua_State * lua, struct vm_table *table, struct vm_valu
 static void cost_assignment(lua_State *lua, const struct vm_table *table, const void *nodes,
                             const struct vm_value *value)
 {
-    struct script *script = cost_script(lua);
+    struct script *script = script_of(lua);
     uint32_t length = 0;
 
     if (cost_node_count(table) <= SMALL_TABLE)
@@ -262,13 +257,13 @@ VM_WRAP(struct vm_value *, luaH_set,
     value = __real_luaH_set(lua, table, key);
     cost_assignment(lua, table, nodes, value);
     if (table->nodes != nodes) /* a rehash counts the entries of the array part */
-        script_work(cost_script(lua), (uint64_t)table->array_size / 8);
+        script_work(script_of(lua), (uint64_t)table->array_size / 8);
     return value;
 }
 
 VM_WRAP(void, lua_rawgeti, (lua_State * lua, int at, int index))
 {
-    script_work(cost_script(lua), 1);
+    script_work(script_of(lua), 1);
     __real_lua_rawgeti(lua, at, index);
 }
 
@@ -280,7 +275,7 @@ VM_WRAP(struct vm_value *, luaH_setnum, (lua_State * lua, struct vm_table *table
     vm_check_writable(lua, table);
     value = __real_luaH_setnum(lua, table, index);
     cost_assignment(lua, table, nodes, value);
-    script_work(cost_script(lua), table->nodes == nodes ? 1 : 10);
+    script_work(script_of(lua), table->nodes == nodes ? 1 : 10);
     return value;
 }
 
@@ -292,7 +287,7 @@ static void cost_jumps(const struct vm_compiler *compiler, int at)
 
     for (int offset = 0; at >= 0 && offset != -1; at += 1 + offset, length++)
         offset = (int)(compiler->prototype->code[at] >> 14) - 131071;
-    script_work(cost_script(compiler->lua), length);
+    script_work(script_of(compiler->lua), length);
 }
 
 VM_WRAP(void, luaK_concat, (struct vm_compiler * compiler, int *list, int other))
@@ -319,6 +314,7 @@ VM_WRAP(void, luaC_step, (lua_State * lua))
 
     script_work(global->script,
                 150 + (global->gc_phase == 0 ? (uint64_t)lua_gc(lua, LUA_GCCOUNT, 0) * 12 : 0));
+    script_ready_touch(global->script); /* the collector marks and unlinks objects */
     __real_luaC_step(lua);
     lua_gc(lua, LUA_GCSETSTEPMUL, multiplier);
 }

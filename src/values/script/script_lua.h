@@ -1,10 +1,11 @@
-/* script_lua.h: the memory layout of the few Lua 5.1.5 structures that script_cost.c and
- * script_intern.c read. Debian installs no header for them. Lua 5.1 is frozen, and the unit tests
- * of those two files fail if a layout differs (docs/internals/scripts.md#counting-work). */
+/* script_lua.h: the memory layout of the few Lua 5.1.5 structures that this module reads.
+ * Debian installs no header for them. Lua 5.1 is frozen, and the unit tests of script_cost.c and
+ * script_intern.c fail if a layout differs (docs/internals/scripts.md#counting-work). */
 #ifndef GOSSAMER_SCRIPT_LUA_H
 #define GOSSAMER_SCRIPT_LUA_H
 
-#include "script_room.h"
+#include <lua.h>
+#include <stdint.h>
 
 _Static_assert(LUA_VERSION_NUM == 501, "these are the layouts of Lua 5.1");
 

@@ -8,6 +8,7 @@
 #define UNIT 16u
 #define SMALL_MAX (UNIT * SCRIPT_CLASSES) /* bytes */
 #define CHUNK_SIZE (32u << 10)            /* bytes that small blocks are cut from */
+#define ALLOCATION_WORK 4u                /* units */
 
 /* In front of what the system gave. */
 struct script_block {
@@ -16,10 +17,16 @@ struct script_block {
     size_t unused;
 };
 
-/* Tells whether a large block lies in the region that the script began with. */
+/* Returns whether a block is in the region that the script began with. */
 static bool memory_began_with(const struct script_memory *memory, const void *block)
 {
-    return (uintptr_t)block - (uintptr_t)memory->region < memory->region_size;
+    return (uintptr_t)block - (uintptr_t)memory->region < SCRIPT_REGION_SIZE + memory->constant_max;
+}
+
+static bool memory_is_constant(const struct script_memory *memory, const void *block)
+{
+    return (uintptr_t)block - (uintptr_t)memory->region - SCRIPT_REGION_SIZE <
+           memory->constant_size;
 }
 
 static void block_link(struct script_memory *memory, struct script_block *block)
@@ -75,7 +82,7 @@ static void *fresh_take(struct script_memory *memory, size_t whole)
     return taken;
 }
 
-static void *small_take(struct script *script, size_t size)
+static inline void *small_take(struct script *script, size_t size)
 {
     struct script_memory *memory = &script->memory;
     size_t class = (size - 1) / UNIT, whole = (class + 1) * UNIT;
@@ -101,10 +108,24 @@ static void *large_take(struct script *script, size_t size)
                                                              : block_take(script, NULL, size);
 }
 
+/* Returns NULL if the constant area or the script's memory limit has no space for the block. */
+static void *constant_take(struct script_memory *memory, size_t size)
+{
+    size_t whole = (size + 7) / 8 * 8;
+
+    if (whole > memory->constant_max - memory->constant_size || whole > memory->max - memory->size)
+        return NULL;
+    memory->size += whole;
+    memory->constant_size += whole;
+    return memory->region + SCRIPT_REGION_SIZE + memory->constant_size - whole;
+}
+
 static void memory_give(struct script_memory *memory, void *old, size_t size)
 {
     struct script_block *block = (struct script_block *)old - 1;
 
+    if (memory_is_constant(memory, old))
+        return; /* it must not be reused for an object that changes */
     if (size <= SMALL_MAX) {
         memcpy(old, &memory->spare[(size - 1) / UNIT], sizeof(void *));
         memory->spare[(size - 1) / UNIT] = old;
@@ -116,9 +137,10 @@ static void memory_give(struct script_memory *memory, void *old, size_t size)
     free(block);
 }
 
-void *script_allocate(void *owner, void *old, size_t old_size, size_t size)
+/* The general case of script_allocate. Inlining it would slow down the common case. */
+[[gnu::noinline]] static void *memory_change(struct script *script, void *old, size_t old_size,
+                                             size_t size)
 {
-    struct script *script = owner;
     void *fresh;
 
     if (size == 0) {
@@ -126,10 +148,14 @@ void *script_allocate(void *owner, void *old, size_t old_size, size_t size)
             memory_give(&script->memory, old, old_size);
         return NULL;
     }
-    script_work(script, 4);
+    script_work(script, ALLOCATION_WORK);
+    if (old_size == 0 && script->memory.is_constant &&
+        (fresh = constant_take(&script->memory, size)))
+        return fresh;
     if (old_size > SMALL_MAX && size > SMALL_MAX && !memory_began_with(&script->memory, old))
         return block_take(script, old, size);
-    if (old_size > 0 && size <= SMALL_MAX && (old_size - 1) / UNIT == (size - 1) / UNIT)
+    if (old_size > 0 && size <= SMALL_MAX && (old_size - 1) / UNIT == (size - 1) / UNIT &&
+        !memory_is_constant(&script->memory, old))
         return old;
     fresh = size > SMALL_MAX ? large_take(script, size) : small_take(script, size);
     if (old_size > 0) {
@@ -137,6 +163,19 @@ void *script_allocate(void *owner, void *old, size_t old_size, size_t size)
         memory_give(&script->memory, old, old_size);
     }
     return fresh;
+}
+
+void *script_allocate(void *owner, void *old, size_t old_size, size_t size)
+{
+    struct script *script = owner;
+
+    if (old_size == 0 && size == 0)
+        return NULL;
+    if (old_size > 0 || size > SMALL_MAX || script->memory.is_constant ||
+        script->work + ALLOCATION_WORK > script->work_due)
+        return memory_change(script, old, old_size, size);
+    script->work += ALLOCATION_WORK;
+    return small_take(script, size);
 }
 
 void script_free_all(struct script_memory *memory)

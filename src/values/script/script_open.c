@@ -6,12 +6,13 @@
  * bits string.find, ..    a pattern takes the stack by its length; string.rep takes time by its
  * count coroutine.create   takes a step, for each coroutine begins to count anew math.random is as
  * random as the input */
-#include "script_lua.h"
+#include "script_room.h"
 #include <stdio.h>
 #include <limits.h>
 #include <lualib.h>
 
 #define ARGUMENTS_MAX 8000
+#define BUCKETS 512    /* of the table of strings, in a new Lua state */
 #define LOAD_PART 256u /* bytes */
 #define CHARGE 100u    /* instructions that a new coroutine costs */
 
@@ -440,12 +441,13 @@ static void open_machine(struct script *script)
     script->memory.is_opening = true;
     script->lua = lua_newstate(script_allocate, script);
     lua_atpanic(script->lua, open_panic);
+    luaS_resize(script->lua, BUCKETS); /* growing in steps would leave garbage in the snapshot */
     for (unsigned i = 0; i < LIBRARY_COUNT; i++)
         if (!LIBRARIES[i].is_late)
             open_library(script->lua, &LIBRARIES[i]);
     lua_settop(script->lua, 0);
     script->memory.is_opening = false;
-    script_ready_keep(script, SLICE_NONE);
+    script_ready_keep(script, false);
 }
 
 /* Opens the libraries that a script appears to use, so that its snapshot includes them. */
@@ -465,31 +467,53 @@ static void open_named(struct script *script, struct slice text)
     script->memory.is_opening = false;
 }
 
+/* Sets KEYS or ARGV, although the globals are read-only. */
+static void open_global_list(lua_State *lua, const char *name, const struct slice *items,
+                             uint32_t count)
+{
+    lua_pushvalue(lua, LUA_GLOBALSINDEX);
+    open_protect(lua, false);
+    open_list(lua, items, count);
+    lua_setfield(lua, -2, name);
+    open_protect(lua, true);
+    lua_pop(lua, 1);
+}
+
+/* Builds the state that all runs of this text start with. False: the reply is an error. */
+static bool open_text(struct script *script)
+{
+    if (!script_ready_load(script, false))
+        open_machine(script);
+    open_named(script, script->input->text);
+    if (!script_compile(script))
+        return false;
+    script->memory.is_opening = true;
+    if (script->is_ours)
+        script_open_ours(script->lua);
+    if (!script->is_library) { /* so that no run has to grow the table of globals */
+        open_global_list(script->lua, "KEYS", NULL, 0);
+        open_global_list(script->lua, "ARGV", NULL, 0);
+    }
+    open_guard_globals(script->lua);
+    script->memory.is_opening = false;
+    script_ready_keep(script, true);
+    return true;
+}
+
 bool script_open(struct script *script)
 {
     const struct script_input *input = script->input;
-    bool is_empty = input->text.size == 0;
 
-    if (is_empty || !script_ready_load(script, input->text)) {
-        if (!script_ready_load(script, SLICE_NONE))
-            open_machine(script);
-        open_named(script, input->text);
-        if (!script_compile(script))
-            return false;
-        if (!is_empty)
-            script_ready_keep(script, input->text);
-    }
-    if (script->is_ours)
-        script_open_ours(script->lua);
+    if (!script_ready_load(script, true) && !open_text(script))
+        return false;
     open_seed(script, input->seed);
-    if (script->is_library)
+    if (script->is_library) {
         open_function(script);
-    open_list(script->lua, input->keys, input->key_count);
-    if (!script->is_library)
-        lua_setglobal(script->lua, "KEYS");
-    open_list(script->lua, input->args, input->arg_count);
-    if (!script->is_library)
-        lua_setglobal(script->lua, "ARGV");
-    open_guard_globals(script->lua);
+        open_list(script->lua, input->keys, input->key_count);
+        open_list(script->lua, input->args, input->arg_count);
+    } else {
+        open_global_list(script->lua, "KEYS", input->keys, input->key_count);
+        open_global_list(script->lua, "ARGV", input->args, input->arg_count);
+    }
     return true;
 }

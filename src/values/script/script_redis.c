@@ -1,6 +1,6 @@
 /* script_redis.c: the table `redis`, also called `server`: commands, and what else Redis offers its
  * scripts. An error is a table {err = "CODE text"}. */
-#include "script_lua.h"
+#include "script_room.h"
 #include <stdio.h>
 #include "hash.h"
 

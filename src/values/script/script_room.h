@@ -5,23 +5,30 @@
 
 #include <lua.h>
 #include <lauxlib.h>
+#include <setjmp.h>
 #include <ucontext.h>
 #include "bytes.h"
 #include "hash.h"
 #include "script.h"
+#include "script_lua.h"
 
 #define SCRIPT_CLASSES 32u /* sizes of small blocks, 16 bytes apart */
 
 #define SCRIPT_REGION_SIZE 65536u
 
 struct script_block;
+struct script_pool;
 struct script_ready;
 
 /* Memory that is freed all at once. */
 struct script_memory {
-    const uint8_t *region;       /* what it began with (script_ready.c) */
-    size_t region_size;          /* bytes of it that count in `size` */
-    bool is_opening;             /* large blocks come from there, too */
+    /* The region that it began with (script_ready.c): a variable area of SCRIPT_REGION_SIZE bytes,
+     * then a constant area for strings and bytecode. */
+    uint8_t *region;
+    size_t constant_size;        /* bytes that are used in the constant area */
+    size_t constant_max;         /* its capacity */
+    bool is_opening;             /* large blocks come from the region, too */
+    bool is_constant;            /* new blocks come from the constant area */
     size_t size, max;            /* bytes taken of the system, and how many may be */
     struct script_block *blocks; /* all of them */
     uint8_t *fresh;              /* where the next small block comes from */
@@ -37,11 +44,15 @@ struct script_text {
 
 /* A stack of its own (script_stack.c). */
 struct script_stack {
-    ucontext_t inside, outside;
-    uint8_t *memory;
-    const void *caller; /* the stack that it is entered from; for sanitizers, as the rest */
+    ucontext_t context;      /* enters the stack for the first time */
+    jmp_buf start;           /* where a script begins */
+    jmp_buf inside, outside; /* where the script and its caller continue */
+    struct script *script;   /* the one that uses the stack */
+    bool is_entered;         /* `start` is set */
+    const void *caller; /* the stack that it is entered from; for sanitizers, as the next three */
     size_t caller_size;
     void *saved_inside, *saved_outside;
+    alignas(16) uint8_t memory[];
 };
 
 /* What cjson's functions are told; numbers are whole, as Lua gives them. */
@@ -62,11 +73,12 @@ struct script {
     bool is_read_only;
     bool is_resp3; /* the client's protocol */
     bool is_ours;
-    bool is_library;    /* script_input */
-    bool is_loading;    /* the top level of that library is running */
-    bool is_describing; /* and no function is called afterwards */
-    bool is_call_resp3; /* the script's */
-    struct script_stack stack;
+    bool is_library;          /* script_input */
+    bool is_loading;          /* the top level of that library is running */
+    bool is_describing;       /* and no function is called afterwards */
+    bool is_call_resp3;       /* the script's */
+    struct script_pool *pool; /* that `stack` and `ready` return to, or NULL */
+    struct script_stack *stack;
     struct script_memory memory;
     struct script_ready *ready;
     struct script_json json;
@@ -97,10 +109,14 @@ struct script {
     struct script_text scratch; /* what a function of the libraries is writing */
 };
 
+/* Returns the script that a Lua state belongs to. */
+static inline struct script *script_of(lua_State *lua)
+{
+    return vm_thread_of(lua)->global->script;
+}
+
 /* --- script.c */
 
-/* script_of returns the script whose machine this is. */
-struct script *script_of(lua_State *lua);
 /* script_wait gives the word to the caller of script_resume; it returns when that calls again. */
 void script_wait(struct script *script, enum script_state state);
 /* Has the command in script->call executed, and sets script->heard. */
@@ -131,7 +147,7 @@ void script_walk(struct script *script, size_t size);
 
 /* script_cost_begin starts counting the instructions of a Lua thread. */
 void script_cost_begin(lua_State *lua);
-/* script_cost_string is called with every new string. */
+/* script_cost_string is called with every new string of more than 256 bytes. */
 void script_cost_string(lua_State *lua, struct slice text);
 
 /* --- script_match.c */
@@ -161,13 +177,18 @@ int script_string_gsub(lua_State *lua);
 
 /* --- script_stack.c */
 
-/* script_stack_init prepares script_live; false: no memory. */
-bool script_stack_init(struct script *script);
-/* script_stack_enter goes on where the script has left; script_stack_leave returns from there. */
+/* Allocates a stack, or returns NULL. The caller may free or restart it whenever it is outside. */
+struct script_stack *script_stack_new(void);
+/* Calls script_live on the stack, and returns when the script leaves it. */
+void script_stack_start(struct script_stack *stack, struct script *script);
+/* script_stack_enter continues where the script has called script_stack_leave. */
 void script_stack_enter(struct script_stack *stack);
 void script_stack_leave(struct script_stack *stack);
-/* script_stack_free frees it, whatever stands on it. */
-void script_stack_free(struct script_stack *stack);
+
+/* --- script_intern.c */
+
+/* Grows the table of strings so that a typical script does not have to. */
+void script_intern_reserve(lua_State *lua);
 
 /* --- script_memory.c */
 
@@ -183,20 +204,21 @@ void script_put_format(struct script *script, struct script_text *text, const ch
 
 /* --- script_ready.c */
 
-/* script_ready_take finds a place for the machine of a script, `kept` if it is free; NULL: there is
- * none. False: no memory. */
-bool script_ready_take(struct script *script, struct script_ready **kept);
-/* script_ready_load gives the script the machine that was kept with a text, SLICE_NONE: with none;
- * false: there is none. script_ready_begin gives it the memory for a new one. */
-bool script_ready_load(struct script *script, struct slice text);
-void script_ready_begin(struct script *script);
-/* Lets the state grow beyond SCRIPT_REGION_SIZE, if that could make a snapshot possible. */
-void script_ready_extend(struct script *script);
-/* script_ready_keep copies the machine, if there is nothing of it beyond its region. */
-void script_ready_keep(struct script *script, struct slice text);
-/* script_ready_give is for the end of the script; script_ready_drop for that of who keeps one. */
+/* Creates a pool, or returns NULL. It is freed after script_pool_drop, once no script uses it. */
+struct script_pool *script_pool_new(void);
+void script_pool_drop(struct script_pool *pool);
+/* Gives the script a region and a stack, from the pool unless that is NULL. Returns false if memory
+ * runs out. In either case, script_ready_give returns them. */
+bool script_ready_take(struct script *script, struct script_pool *pool);
 void script_ready_give(struct script *script);
-void script_ready_drop(struct script_ready *ready);
+/* Restores the snapshot that has the script's code, or the one that has only the libraries. Returns
+ * false if there is none. script_ready_begin then prepares the memory for a new Lua state. */
+bool script_ready_load(struct script *script, bool has_code);
+void script_ready_begin(struct script *script);
+/* Saves the Lua state as one of those snapshots, if all of it is in the region. */
+void script_ready_keep(struct script *script, bool has_code);
+/* Must be called before anything changes an object in the constant area. */
+void script_ready_touch(struct script *script);
 
 /* --- the environment: each sets a global */
 
@@ -237,10 +259,10 @@ void script_seal(lua_State *lua);
  * describe, the keys and the arguments. */
 void script_library_run(struct script *script);
 
-/* --- script_texts.c */
+/* --- script_code_cache.c */
 
-/* script_code_cache_ready returns where they keep a machine; NULL: there are none. */
-struct script_ready **script_code_cache_ready(struct script_code_cache *texts);
+/* Returns the pool of a code cache, or NULL if the cache is NULL. */
+struct script_pool *script_code_cache_pool(const struct script_code_cache *texts);
 
 /* script_code_cache_load pushes the function of a text that was compiled before, and sets its
  * SHA-1. False: it was not. */

@@ -1,11 +1,13 @@
-/* script_stack.c: a function on a stack of its own, and the ways in and out
- * (docs/internals/scripts.md#separate-stacks). */
+/* script_stack.c: the C stack on which a script runs, and the switches to and from it
+ * (docs/internals/scripts.md#separate-stacks). The ucontext functions make a system call for the
+ * signal mask, so they only enter a new stack for the first time. All later switches are jumps. */
 #include "script_room.h"
 #include <stdlib.h>
+#include "ensure.h"
 
 /* Lua nests 200 calls of C functions at most, and the largest take 9 KB; the rest is for a pattern
- * (PATTERN_MAX in script_match.c). The system gives what is used of it. Blocks of 4 MB it gives and
- * takes one by one (host_memory.c), which would double the time of a small script. */
+ * (PATTERN_MAX in script_match.c). Only the pages that are used become resident. From 4 MB on, each
+ * allocation would be a separate mapping (host_memory.c). */
 #define STACK_SIZE (15u << 18)
 
 /* The checks of a build with sanitizers have to know on which stack they are. */
@@ -23,46 +25,73 @@
 #define arrive(saved, bottom, size) ((void)0)
 #endif
 
-/* makecontext passes only ints. */
-static void stack_begin(unsigned high, unsigned low)
-{
-    struct script *script = (struct script *)((uintptr_t)high << 32 | low);
+/* This is _longjmp. Under its own name, _FORTIFY_SOURCE replaces it by a version that mistakes a
+ * jump to a stack at a lower address for a jump into a function that has returned. */
+[[noreturn]] void script_stack_jump(jmp_buf target, int value) __asm__("_longjmp");
 
-    arrive(NULL, &script->stack.caller, &script->stack.caller_size);
-    script_live(script);
+/* The outermost function of a stack. It never returns, so every script can start by jumping into
+ * it. makecontext passes only ints. */
+static void stack_main(unsigned high, unsigned low)
+{
+    struct script_stack *volatile stack = (struct script_stack *)((uintptr_t)high << 32 | low);
+
+    (void)_setjmp(stack->start);
+    arrive(stack->saved_inside, &stack->caller, &stack->caller_size);
+    script_live(stack->script);
 }
 
-bool script_stack_init(struct script *script)
+[[noreturn]] static void stack_create(struct script_stack *stack)
 {
-    struct script_stack *stack = &script->stack;
+    ucontext_t *context = &stack->context;
 
-    stack->memory = malloc(STACK_SIZE);
-    if (!stack->memory)
-        return false;
-    getcontext(&stack->inside);
-    stack->inside.uc_stack = (stack_t){.ss_sp = stack->memory, .ss_size = STACK_SIZE};
-    makecontext(&stack->inside, (void (*)(void))stack_begin, 2, (unsigned)((uintptr_t)script >> 32),
-                (unsigned)(uintptr_t)script);
-    /* Only ASan reads this from now on, to clear the stack's shadow memory at every switch. */
-    stack->inside.uc_stack.ss_size = 0;
-    return true;
+    getcontext(context);
+    context->uc_link = NULL;
+    context->uc_stack = (stack_t){.ss_sp = stack->memory, .ss_size = STACK_SIZE};
+    makecontext(context, (void (*)(void))stack_main, 2, (unsigned)((uintptr_t)stack >> 32),
+                (unsigned)(uintptr_t)stack);
+    stack->is_entered = true;
+    leave_for(&stack->saved_outside, stack->memory, STACK_SIZE);
+    setcontext(context);
+    ensure_unreachable();
+}
+
+struct script_stack *script_stack_new(void)
+{
+    struct script_stack *stack = malloc(sizeof *stack + STACK_SIZE);
+
+    if (stack)
+        *stack = (struct script_stack){};
+    return stack;
+}
+
+/* Jumps to `target` on the stack, and returns when the script leaves it. */
+static void stack_switch(struct script_stack *stack, jmp_buf target)
+{
+    if (_setjmp(stack->outside) == 0) {
+        if (!stack->is_entered)
+            stack_create(stack);
+        leave_for(&stack->saved_outside, stack->memory, STACK_SIZE);
+        script_stack_jump(target, 1);
+    }
+    arrive(stack->saved_outside, NULL, NULL);
+}
+
+void script_stack_start(struct script_stack *stack, struct script *script)
+{
+    stack->script = script;
+    stack_switch(stack, stack->start);
 }
 
 void script_stack_enter(struct script_stack *stack)
 {
-    leave_for(&stack->saved_outside, stack->memory, STACK_SIZE);
-    swapcontext(&stack->outside, &stack->inside);
-    arrive(stack->saved_outside, NULL, NULL);
+    stack_switch(stack, stack->inside);
 }
 
 void script_stack_leave(struct script_stack *stack)
 {
-    leave_for(&stack->saved_inside, stack->caller, stack->caller_size);
-    swapcontext(&stack->inside, &stack->outside);
+    if (_setjmp(stack->inside) == 0) {
+        leave_for(&stack->saved_inside, stack->caller, stack->caller_size);
+        script_stack_jump(stack->outside, 1);
+    }
     arrive(stack->saved_inside, &stack->caller, &stack->caller_size);
-}
-
-void script_stack_free(struct script_stack *stack)
-{
-    free(stack->memory);
 }

@@ -81,6 +81,97 @@ TEST(test_a_text_that_only_reads_stays_so)
     script_code_cache_delete(texts);
 }
 
+/* Runs that collect garbage, add many strings or are aborted must not change later runs. */
+TEST(test_every_run_from_a_snapshot_starts_alike)
+{
+    static const char *const ACTIONS[] = {
+        "return 1",
+        "collectgarbage()",
+        "collectgarbage('step') collectgarbage('step')",
+        "collectgarbage('stop') local t = {} for i = 1, 5000 do t[i] = 's' .. i end",
+        "for i = 1, 5000 do local t = {'s' .. i} end",
+        "getmetatable('').__index = nil return math.pi, struct.pack('b', 1)",
+        "local function f() return 1 + f() end pcall(f)",
+        "while true do pcall(error, {}) end",
+        "pcall(table.sort, {1, 2}, function() redis.call('get', 'k') end)",
+    };
+    static uint8_t constants[256u << 10];
+    struct script_code_cache *texts = script_code_cache_new(1u << 20);
+    char text[1000];
+    struct slice action;
+    struct script_input input = {.args = &action, .arg_count = 1, .code_cache = texts};
+    uint64_t work = 0;
+
+    (void)snprintf(text, sizeof text,
+                   "--%0500d\nlocal function f(s) return loadstring(s)() end f(ARGV[1]) "
+                   "return cjson.encode({a = 1, b = ('x'):rep(3)})",
+                   0);
+    input.text = slice_text(text);
+    for (unsigned i = 0; i < 2 + 2 * sizeof ACTIONS / sizeof *ACTIONS + 1; i++) {
+        struct script *script;
+        const uint8_t *area;
+
+        action = slice_text(ACTIONS[i > 2 && i % 2 ? i / 2 - 1 : 0]);
+        script = script_new(&input, &(struct script_limits){1000000, 8u << 20});
+        area = script->memory.region + SCRIPT_REGION_SIZE;
+        if (i == 2)
+            memcpy(constants, area, script->memory.constant_size);
+        if (i >= 2)
+            assert_memory_equal(area, constants, script->memory.constant_size);
+        (void)script_resume(script, SLICE_NONE);
+        work = i == 2 ? script_spent(script) : work;
+        if (i >= 2 && i % 2 == 0) {
+            assert_int_equal(script_spent(script), work);
+            assert_true(slice_equal(script_reply(script),
+                                    slice_text("$17\r\n{\"a\":1,\"b\":\"xxx\"}\r\n")));
+        }
+        script_delete(script);
+    }
+    script_code_cache_delete(texts);
+}
+
+TEST(test_more_scripts_than_regions_can_wait)
+{
+    struct script_code_cache *texts = script_code_cache_new(1u << 20);
+    struct script *scripts[40];
+    char text[60], reply[20];
+
+    for (unsigned round = 0; round < 3; round++) {
+        for (unsigned i = 0; i < 40; i++) {
+            (void)snprintf(text, sizeof text, "return redis.call('get', 'k') + %u", i % 7 + round);
+            scripts[i] = begin(texts, text);
+            assert_int_equal(script_resume(scripts[i], SLICE_NONE), SCRIPT_CALLING);
+        }
+        for (unsigned i = 0; i < 40; i++) {
+            (void)snprintf(reply, sizeof reply, ":%u\r\n", i % 7 + round);
+            assert_int_equal(script_resume(scripts[i], slice_text(":0\r\n")), SCRIPT_DONE);
+            assert_true(slice_equal(script_reply(scripts[i]), slice_text(reply)));
+            script_delete(scripts[i]);
+        }
+    }
+    script_code_cache_delete(texts);
+}
+
+TEST(test_a_text_is_not_mistaken_for_a_sha)
+{
+    static const char SHA[] = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
+    struct script_code_cache *texts = script_code_cache_new(1u << 20);
+    struct script_input input = {
+        .text = slice_text("return 1"), .sha = slice_text(SHA), .code_cache = texts};
+
+    for (unsigned i = 0; i < 2; i++) {
+        struct script *script = script_new(&input, &BOUNDS);
+
+        assert_int_equal(script_resume(script, SLICE_NONE), SCRIPT_DONE);
+        assert_true(slice_equal(script_reply(script), slice_text(":1\r\n")));
+        script_delete(script);
+        script = begin(texts, SHA);
+        assert_true(slice_has_prefix(script_reply(script), slice_text("-ERR Error compiling")));
+        script_delete(script);
+    }
+    script_code_cache_delete(texts);
+}
+
 /* The first run compiles the text, the second loads its bytecode, and the others use a snapshot. */
 TEST(test_a_large_script_with_libraries_gets_a_snapshot)
 {

@@ -58,11 +58,11 @@ TEST(test_the_deepest_calls_fit)
                  LAST[i]);
         input.text = slice_text(text);
         script = script_new(&input, &(struct script_limits){100000000, 64u << 20});
-        memset(script->stack.memory, 0xA5, sizeof untouched);
+        memset(script->stack->memory, 0xA5, sizeof untouched);
         memset(untouched, 0xA5, sizeof untouched);
         assert_int_equal(script_resume(script, SLICE_NONE), SCRIPT_DONE);
         assert_true(slice_has_prefix(script_reply(script), slice_text(":")));
-        assert_memory_equal(script->stack.memory, untouched, sizeof untouched);
+        assert_memory_equal(script->stack->memory, untouched, sizeof untouched);
         script_delete(script);
     }
 }

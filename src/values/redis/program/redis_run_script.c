@@ -132,6 +132,7 @@ static bool script_start(struct redis_run *run, uint64_t number, const struct ru
                                  .execute = script_execute_call,
                                  .context = run};
 
+    input.sha = call->args[0];
     input.function = input.is_library ? call->args[1] : SLICE_NONE;
     input.keys = call->args + 1 + input.is_library;
     input.args = input.keys + input.key_count;
