@@ -31,6 +31,11 @@ static int json_length(lua_State *lua, const struct script_json *settings)
     return greatest;
 }
 
+static bool json_is_plain(uint8_t byte)
+{
+    return byte >= ' ' && byte != '"' && byte != '\\' && byte != '/' && byte != 0x7f;
+}
+
 static void json_put_text(struct script *script, struct slice text)
 {
     static const char SHORT[] = "\b\t\n\f\r\"\\/", LETTERS[] = "btnfr\"\\/";
@@ -39,7 +44,7 @@ static void json_put_text(struct script *script, struct slice text)
     for (size_t from = 0, to = 0; to < text.size; from = ++to) {
         const char *found;
 
-        while (to < text.size && text.data[to] >= ' ' && !strchr("\"\\/\x7f", text.data[to]))
+        while (to < text.size && json_is_plain(text.data[to]))
             if (++to % 16 == 0)
                 script_work(script, 6);
         script_put(script, &script->scratch, slice_of(text.data + from, to - from));
@@ -59,6 +64,19 @@ static int json_refuse(lua_State *lua, int at, const char *why)
     return luaL_error(lua, "Cannot serialise %s: %s", luaL_typename(lua, at), why);
 }
 
+/* Whole numbers that have no exponent do not need printf. */
+static void json_put_digits(struct script *script, double number)
+{
+    uint8_t buffer[SCRIPT_DECIMAL_SIZE];
+
+    if (script->json.precision == PRECISION_MAX && script_is_whole(number, 1e14)) {
+        script_work(script, 4);
+        script_put(script, &script->scratch, script_decimal((int64_t)number, buffer));
+    } else {
+        script_put_format(script, &script->scratch, "%.*g", script->json.precision, number);
+    }
+}
+
 static void json_put_number(struct script *script, lua_State *lua)
 {
     double number = lua_tonumber(lua, -1);
@@ -70,7 +88,7 @@ static void json_put_number(struct script *script, lua_State *lua)
     else if (isnan(number))
         script_put(script, &script->scratch, slice_text("nan"));
     else
-        script_put_format(script, &script->scratch, "%.*g", script->json.precision, number);
+        json_put_digits(script, number);
 }
 
 static void json_put_value(struct script *script, lua_State *lua, int level);

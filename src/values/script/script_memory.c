@@ -2,6 +2,7 @@
  * when they are given back; large ones are the system's. All are freed at once, so a script can be
  * dropped wherever it stands. */
 #include "script_room.h"
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -215,6 +216,25 @@ void script_put_byte(struct script *script, struct script_text *text, uint8_t by
 {
     *text_reserve(script, text, 1) = byte;
     text->size++;
+}
+
+struct slice script_decimal(int64_t number, uint8_t buffer[static SCRIPT_DECIMAL_SIZE])
+{
+    uint64_t rest = number < 0 ? -(uint64_t)number : (uint64_t)number;
+    size_t at = SCRIPT_DECIMAL_SIZE;
+
+    do
+        buffer[--at] = (uint8_t)('0' + rest % 10);
+    while ((rest /= 10) > 0);
+    if (number < 0)
+        buffer[--at] = '-';
+    return slice_of(buffer + at, SCRIPT_DECIMAL_SIZE - at);
+}
+
+bool script_is_whole(double number, double limit)
+{
+    return number > -limit && number < limit && number == (double)(int64_t)number &&
+           (number != 0 || !signbit(number));
 }
 
 void script_put_format(struct script *script, struct script_text *text, const char *format, ...)

@@ -73,28 +73,36 @@ void script_say_failure(struct script *script, lua_State *lua)
 
 /* --- commands */
 
+/* Replaces the number at a stack index by its text. */
+static void call_convert(lua_State *lua, int at)
+{
+    double value = lua_tonumber(lua, at);
+    char buffer[40];
+    struct slice text;
+
+    script_work(script_of(lua), 20);
+    if (script_is_whole(value, 1e17)) /* the same text, much faster */
+        text = script_decimal((int64_t)value, (uint8_t *)buffer);
+    else
+        text = slice_of(buffer, (size_t)snprintf(buffer, sizeof buffer, "%.17g", value));
+    lua_pushlstring(lua, (const char *)text.data, text.size);
+    lua_replace(lua, at);
+}
+
 static bool call_read(lua_State *lua, struct slice *words, int count)
 {
-    for (int i = 1; i <= count; i++) {
-        char number[40];
-        size_t size;
+    const struct vm_thread *thread = vm_thread_of(lua);
 
-        if (lua_type(lua, i) == LUA_TNUMBER) {
-            double value = lua_tonumber(lua, i);
+    for (int i = 0; i < count; i++) {
+        const struct vm_string *string;
 
-            script_work(script_of(lua), 20);
-            if (value >= 1 && value < 1e15 && value == (double)(int64_t)value) /* much faster */
-                snprintf(number, sizeof number, "%lld", (long long)value);
-            else
-                snprintf(number, sizeof number, "%.17g", value);
-            lua_pushstring(lua, number);
-            lua_replace(lua, i);
-        } else if (lua_type(lua, i) != LUA_TSTRING) {
+        if (thread->base[i].type == LUA_TNUMBER)
+            call_convert(lua, i + 1);
+        if (thread->base[i].type != LUA_TSTRING)
             return false;
-        }
-        words[i - 1].data = (const uint8_t *)lua_tolstring(lua, i, &size);
-        words[i - 1].size = size;
-        script_work(script_of(lua), 2 + size / 64);
+        string = thread->base[i].object;
+        words[i] = slice_of(string + 1, string->size);
+        script_work(script_of(lua), 2 + string->size / 64);
     }
     return true;
 }
@@ -124,12 +132,24 @@ static bool call_send(lua_State *lua)
     return true;
 }
 
-/* Pushes the reply. */
+/* Returns whether the script discards the reply, and redis.call need not raise it as an error. */
+static bool call_is_discarded(const struct script *script)
+{
+    uint8_t kind = script->heard.size > 0 ? script->heard.data[0] : 0;
+
+    return script->is_call_ignored && (kind == '+' || kind == ':' || kind == '$' || kind == '*');
+}
+
+/* Pushes the reply, or nil if it is discarded. */
 static void call_command(lua_State *lua)
 {
     struct script *script = script_of(lua);
 
-    if (call_send(lua) && !script_push_reply(lua, script->heard, script->is_call_resp3))
+    if (!call_send(lua))
+        return;
+    if (call_is_discarded(script))
+        lua_pushnil(lua);
+    else if (!script_push_reply(lua, script->heard, script->is_call_resp3))
         error_push(lua, "ERR the reply to the command cannot be read");
     script->is_borrowing = false;
 }

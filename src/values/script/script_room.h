@@ -15,6 +15,7 @@
 #define SCRIPT_CLASSES 32u /* sizes of small blocks, 16 bytes apart */
 
 #define SCRIPT_REGION_SIZE 65536u
+#define SCRIPT_DECIMAL_SIZE 20u /* bytes of the longest int64_t in decimal */
 
 struct script_block;
 struct script_pool;
@@ -201,6 +202,10 @@ void script_put(struct script *script, struct script_text *text, struct slice by
 void script_put_byte(struct script *script, struct script_text *text, uint8_t byte);
 void script_put_format(struct script *script, struct script_text *text, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Writes the decimal digits and sign of a number at the end of `buffer`, and returns them. */
+struct slice script_decimal(int64_t number, uint8_t buffer[static SCRIPT_DECIMAL_SIZE]);
+/* Returns whether a number is an integer other than -0, and smaller in magnitude than `limit`. */
+bool script_is_whole(double number, double limit);
 
 /* --- script_ready.c */
 

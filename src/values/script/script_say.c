@@ -7,16 +7,26 @@
  *
  * Tables are read as they are, without their metatables: nothing of the script runs any more. */
 #include "script_room.h"
-#include <inttypes.h>
 #include <stdio.h>
 #include "ensure.h"
 
 /* Fields that make a table something else than a list, in the order in which they count. */
 enum say_field { SAY_ERR, SAY_OK, SAY_DOUBLE, SAY_MAP, SAY_SET, SAY_BIG_NUMBER, SAY_VERBATIM };
 
+/* Writes a line with a type byte and a number. */
+static void say_header(struct script *script, uint8_t kind, int64_t number)
+{
+    uint8_t line[1 + SCRIPT_DECIMAL_SIZE + 2] = {[1 + SCRIPT_DECIMAL_SIZE] = '\r', '\n'};
+    size_t at = SCRIPT_DECIMAL_SIZE - script_decimal(number, line + 1).size;
+
+    line[at] = kind;
+    script_work(script, 4);
+    script_put(script, &script->said, slice_of(line + at, sizeof line - at));
+}
+
 static void say_bulk(struct script *script, struct slice text)
 {
-    script_put_format(script, &script->said, "$%zu\r\n", text.size);
+    say_header(script, '$', (int64_t)text.size);
     script_put(script, &script->said, text);
     script_put(script, &script->said, slice_text("\r\n"));
 }
@@ -69,8 +79,7 @@ static void say_number(struct script *script, double number)
 {
     bool is_within = number >= -9223372036854775808.0 && number < 9223372036854775808.0;
 
-    script_put_format(script, &script->said, ":%" PRId64 "\r\n",
-                      is_within ? (int64_t)number : INT64_MIN);
+    say_header(script, ':', is_within ? (int64_t)number : INT64_MIN);
 }
 
 static struct slice say_text_at(lua_State *lua, int at)
@@ -93,7 +102,7 @@ static void say_list(struct script *script, lua_State *lua)
         is_there = !lua_isnil(lua, -1);
         count += is_there;
     }
-    script_put_format(script, &script->said, "*%d\r\n", count);
+    say_header(script, '*', count);
     for (int i = 1; i <= count; i++) {
         lua_rawgeti(lua, -1, i);
         say_value(script, lua);
@@ -108,9 +117,9 @@ static void say_fields(struct script *script, lua_State *lua, bool is_map)
     for (lua_pushnil(lua); lua_next(lua, -2); lua_pop(lua, 1))
         count++;
     if (script->is_resp3)
-        script_put_format(script, &script->said, "%c%d\r\n", is_map ? '%' : '~', count);
+        say_header(script, is_map ? '%' : '~', count);
     else
-        script_put_format(script, &script->said, "*%d\r\n", is_map ? 2 * count : count);
+        say_header(script, '*', is_map ? 2 * count : count);
     for (lua_pushnil(lua); lua_next(lua, -2);) {
         lua_pushvalue(lua, -2);
         say_value(script, lua);
@@ -182,12 +191,14 @@ static void say_table(struct script *script, lua_State *lua)
 {
     static const char *const FIELDS[] = {"err", "ok",         "double",         "map",
                                          "set", "big_number", "verbatim_string"};
+    const struct vm_table *table = lua_topointer(lua, -1);
+    bool has_fields = table->node_bits > 0 || table->nodes->value.type != LUA_TNIL;
 
     if (lua_gettop(lua) > SCRIPT_LEVELS_MAX || !lua_checkstack(lua, 8)) {
         script_say_error(script, slice_text("ERR reached lua stack limit"));
         return;
     }
-    for (enum say_field field = SAY_ERR; field <= SAY_VERBATIM; field++) {
+    for (enum say_field field = SAY_ERR; has_fields && field <= SAY_VERBATIM; field++) {
         bool is_said;
 
         lua_pushstring(lua, FIELDS[field]);

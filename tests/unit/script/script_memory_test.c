@@ -1,4 +1,6 @@
 /* script_memory_test.c: blocks keep their bytes whatever becomes of others, and all are freed. */
+#include <math.h>
+
 #include "test.h"
 #include "prng.h"
 #include "script_room.h"
@@ -43,6 +45,22 @@ TEST(test_blocks_keep_their_bytes)
     assert_in_range(size, 1, 4u << 20);
     script_free_all(&owner.memory);
     assert_int_equal(owner.memory.size, 0);
+}
+
+TEST(test_whole_numbers_are_written_as_by_printf)
+{
+    static const double NUMBERS[] = {0, 1, -1, 10, -99999999999999, 0x1p53, 1e17 - 16, 16 - 1e17};
+    uint8_t buffer[SCRIPT_DECIMAL_SIZE];
+    char wanted[40];
+
+    for (unsigned i = 0; i < sizeof NUMBERS / sizeof *NUMBERS; i++) {
+        (void)snprintf(wanted, sizeof wanted, "%.17g", NUMBERS[i]);
+        assert_true(script_is_whole(NUMBERS[i], 1e17));
+        assert_true(slice_equal(script_decimal((int64_t)NUMBERS[i], buffer), slice_text(wanted)));
+    }
+    assert_true(slice_equal(script_decimal(INT64_MIN, buffer), slice_text("-9223372036854775808")));
+    assert_false(script_is_whole(-0.0, 1e17) || script_is_whole(0.5, 1e17) ||
+                 script_is_whole(1e17, 1e17) || script_is_whole(NAN, 1e17));
 }
 
 TEST(test_texts_grow)
