@@ -165,7 +165,7 @@ core_sources = $(foreach d,$(foreach r,$(ROOMS),$(call module_folder,$(r))) $(if
 objects = $(patsubst %.c,$(BUILD)/$(1)/obj/%.o,$(2))
 CORE_SOURCES := $(core_sources)
 LLHTTP_SOURCES := $(if $(filter edge,$(ROOMS)),$(LLHTTP_FILES))
-UI_SOURCES := $(if $(filter edge,$(ROOMS)),src/ui/embed.S) $(if $(filter redis,$(ROOMS)),src/values/redis/builtins.S)
+UI_SOURCES := $(if $(filter edge,$(ROOMS)),src/ui/embed.S)
 HOST_SOURCES := $(wildcard src/host/*.c src/host/*/*.c)
 CLI_SOURCES := $(wildcard src/cli/*.c src/cli/*/*.c)
 UNIT_ROOMS := $(ROOMS) $(if $(HOST_SOURCES),host) $(if $(CLI_SOURCES),cli)
@@ -211,7 +211,7 @@ $(BUILD)/$(1)/obj/%.o: %.c $(BUILD)/$(1)/flags.list
 		$$(if $$(filter $$(UNOPTIMISED_$(1)),$$<),$$(UNIT_$(1))) -MF $$@.dep -c $$< -o $$@ $$(SAVE_WARNINGS)
 	@mv $$@.dep $$(@:.o=.d)
 
-$(BUILD)/$(1)/obj/%.o: %.S $(wildcard src/ui/* src/values/redis/*.lua) $(BUILD)/$(1)/flags.list
+$(BUILD)/$(1)/obj/%.o: %.S $(wildcard src/ui/*) $(BUILD)/$(1)/flags.list
 	@mkdir -p $$(@D)
 	@echo "  AS    $(1) $$<"
 	@$$(CC_$(1)) -c $$< -o $$@

@@ -44,7 +44,7 @@ enum status redis_edit(struct crdt_object *object, const struct dot *dot,
 /* The flags of a command in redis_commands.def. */
 enum {
     CMD_GROWS = 1 << 0,          /* a full database refuses it (`denyoom` in Redis) */
-    CMD_BUILTIN = 1 << 1,        /* a script in builtins.lua implements it for several keys */
+    CMD_BUILTIN = 1 << 1,        /* it is composed of commands on one key */
     CMD_MULTI_KEY = 1 << 2,      /* it repeats one operation for each of its keys, like DEL */
     CMD_DELETES = 1 << 3,        /* it deletes the keys that it names */
     CMD_LISTS = 1 << 4,          /* it lists keys */

@@ -191,7 +191,7 @@ def row_methods(text):
 
 def product_routes():
     """Returns the names of all routes that the product has, by listener."""
-    routes = {"redis": set(re.findall(r'(?m)^(?!INTERNAL)[A-Z]+\("?([\w-]+)',
+    routes = {"redis": set(re.findall(r'(?m)^(?!INTERNAL)[A-Z_]+\("?([\w-]+)',
                                       (ROOT / "proto/redis_commands.def").read_text())),
               "s3": set()}
     for listener, path, name in (("http", "api/edge_route.c", "EDGE_ROUTES"),

@@ -1,5 +1,5 @@
 /* redis_aside.c: values beside that of the key. A command about several keys is made of commands
- * about one (builtins.lua): they read the others with DUMP and hand the bytes to one that
+ * about one (redis_compose.h): they read the others with DUMP and hand the bytes to one that
  * does the work here, and RESTORE stores what it has made. */
 #include "redis_room.h"
 

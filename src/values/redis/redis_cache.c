@@ -5,16 +5,13 @@
 
 #include "blob.h"
 #include "program/redis_run.h"
-#include "text.h"
 
 struct redis_cache *redis_cache_of(const struct value_call *call)
 {
     struct redis_cache *cache = *call->cache;
 
-    if (!cache && (cache = *call->cache = calloc(1, sizeof *cache))) {
+    if (!cache && (cache = *call->cache = calloc(1, sizeof *cache)))
         cache->code = script_code_cache_new(RESP_SCRIPT_TEXTS);
-        cache->builtin_code = script_code_cache_new(RESP_SCRIPT_TEXTS);
-    }
     return cache;
 }
 
@@ -33,7 +30,6 @@ void redis_cache_delete(void *context)
         return;
     cache_drop_sources(cache);
     script_code_cache_delete(cache->code);
-    script_code_cache_delete(cache->builtin_code);
     free(cache);
 }
 
@@ -61,36 +57,4 @@ void redis_cache_learn(struct redis_cache *cache, struct slice text)
         return;
     cache->source_count++;
     cache->source_bytes += text.size;
-}
-
-/* --- the sources of built-in commands. In builtins.lua, each script is between a line
- * `--- name name ...` and the next such line. */
-
-extern const char redis_builtins[], redis_builtins_end[];
-
-#define MARK "\n---"
-
-static bool builtin_is_named(struct slice line, struct slice name)
-{
-    while (line.size > 0)
-        if (slice_equal(text_split(&line, ' '), name))
-            return true;
-    return false;
-}
-
-struct slice redis_builtin_text(struct slice name)
-{
-    struct slice all = slice_of(redis_builtins, (size_t)(redis_builtins_end - redis_builtins));
-    const uint8_t *end = all.data + all.size;
-    const uint8_t *mark = memmem(all.data, all.size, MARK, sizeof MARK - 1);
-
-    while (mark) {
-        const uint8_t *names = mark + sizeof MARK - 1;
-        const uint8_t *text = memchr(names, '\n', (size_t)(end - names));
-
-        mark = memmem(text, (size_t)(end - text), MARK, sizeof MARK - 1);
-        if (builtin_is_named(slice_of(names, (size_t)(text - names)), name))
-            return slice_of(text, (size_t)((mark ? mark : end) - text));
-    }
-    return SLICE_NONE;
 }

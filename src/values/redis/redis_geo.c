@@ -439,7 +439,7 @@ static void geo_find(struct redis_call *call, struct geo_search *search)
     geo_tell(call, search);
 }
 
-/* GEOSEARCHOF is what GEOSEARCHSTORE is made of, and so on (builtins.lua). */
+/* GEOSEARCHOF is what GEOSEARCHSTORE is made of, and so on (redis_compose_set.c). */
 static unsigned geo_keeps(const struct redis_call *call)
 {
     struct slice name = call->args[0];

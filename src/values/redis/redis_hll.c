@@ -287,5 +287,5 @@ void redis_cmd_pftext(struct redis_call *call)
         reply_bulk(call, call->value->body);
 }
 
-/* PFCOUNT and PFMERGE of several keys are made of the last three (builtins.lua): the texts of the
- * other keys are arguments, '' where there is none. */
+/* PFCOUNT and PFMERGE of several keys are made of the last three (redis_compose_string.c): the
+ * texts of the other keys are arguments, '' where there is none. */

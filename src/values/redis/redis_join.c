@@ -1,5 +1,5 @@
 /* redis_join.c: SUNION, ZINTERSTORE and their kind, which are made of two commands
- * (builtins.lua):
+ * (redis_compose_set.c):
  *
  *   JOINS key name                               the members of a key, as bytes
  *   JOINED key name count bytes ... options ...  joins them; '' is of a key that is not there

@@ -2,13 +2,12 @@
  *
  *   SORTED key letters offset count weight ...
  *
- * (builtins.lua). The letters are options:
+ * (redis_compose_sort.c). The letters are options:
  *
  *   a  by text, not by number       n  as they lie
  *   d  the other way round          s  they are to be stored
  *   v  replied as a value           b  by the weights that follow: `=` and a text for each element
- *                                      as it lies, '' where there is none
- *   p  those weights are one argument, size u32 | weight, because Lua unpacks at most 8,000 */
+ *                                      as it lies, '' where there is none */
 #include <stdlib.h>
 
 #include "redis_zset.h"
@@ -21,7 +20,7 @@ struct sort_element {
 };
 
 struct sort {
-    bool is_text, is_down, is_left, is_stored, is_value, has_weights, is_packed;
+    bool is_text, is_down, is_left, is_stored, is_value, has_weights;
     int64_t offset, limit; /* below 0: all */
     struct sort_element *elements;
     uint64_t count;
@@ -36,7 +35,6 @@ static void sort_letters(struct sort *sort, struct slice letters)
         sort->is_stored |= letters.data[i] == 's';
         sort->is_value |= letters.data[i] == 'v';
         sort->has_weights |= letters.data[i] == 'b';
-        sort->is_packed |= letters.data[i] == 'p';
     }
 }
 
@@ -85,9 +83,7 @@ static bool sort_score(struct slice text, double *score)
 /* Notes by what each element is compared; false: an error is replied. */
 static bool sort_weigh(struct redis_call *call, struct sort *sort)
 {
-    struct reader packed = reader_over(call->args[call->count - 1]);
-
-    if (sort->has_weights && call->count - 5 != (sort->is_packed ? 1 : sort->count))
+    if (sort->has_weights && call->count - 5 != sort->count)
         return reply_refuse(call, REPLY_SYNTAX);
     for (uint64_t i = 0; i < sort->count; i++) {
         struct sort_element *element = &sort->elements[i];
@@ -95,7 +91,7 @@ static bool sort_weigh(struct redis_call *call, struct sort *sort)
 
         element->has_weight = true;
         if (sort->has_weights) {
-            text = sort->is_packed ? read_slice(&packed, read_u32(&packed)) : call->args[5 + i];
+            text = call->args[5 + i];
             element->has_weight = text.size > 0;
             text = element->has_weight ? slice_of(text.data + 1, text.size - 1) : text;
         }

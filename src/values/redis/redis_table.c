@@ -1,45 +1,67 @@
 /* redis_table.c: finding a command and carrying it out. */
-#include <stdlib.h>
+#include "redis_table.h"
 
-#include "redis_room.h"
 #include "text.h"
 
-#define ARGS_MAX 1048576u
-
-/* The words of redis_commands.def that matter here. */
-enum { KEY_1, KEY_2, EACH_KEY, READ_PART };
-
-/* A command that the owner of its key executes. */
-struct redis_command {
-    const char *name;
-    int arity;   /* number of arguments, the name included; -n means at least n */
-    uint8_t key; /* index of the argument that is the key */
-    bool writes;
-    void (*run)(struct redis_call *call);
-};
-
 static const struct redis_command COMMANDS[] = {
-#define HANDLER(name, arity, scope, form, handler)                                                 \
-    {name, form == EACH_KEY ? 2 : arity, form == KEY_2 ? 2 : 1,                                    \
-     scope == SCOPE_WRITE && form != READ_PART, handler},
+#define ROW(name, arity, scope, flags, is_internal, form, handler, composer, join, first, width,   \
+            ...)                                                                                   \
+    {name,                                                                                         \
+     arity,                                                                                        \
+     flags,                                                                                        \
+     scope == SCOPE_READ,                                                                          \
+     scope == SCOPE_WRITE,                                                                         \
+     is_internal,                                                                                  \
+     join,                                                                                         \
+     width,                                                                                        \
+     form,                                                                                         \
+     form == KEY_2 ? 2 : form != NO_HANDLER,                                                       \
+     handler,                                                                                      \
+     composer},
 #include "redis_commands.def"
 };
+#define COMMAND_COUNT (sizeof COMMANDS / sizeof *COMMANDS)
 
-static int table_compare(const void *name, const void *command)
+/* Returns the first eight bytes of a padded name as a number, which has the order of the names. */
+static uint64_t table_prefix(const char *name)
 {
-    return text_word_compare(*(const struct slice *)name,
-                             ((const struct redis_command *)command)->name);
+    uint64_t prefix;
+
+    memcpy(&prefix, name, sizeof prefix);
+    return __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ ? __builtin_bswap64(prefix) : prefix;
 }
 
-static const struct redis_command *table_command(struct slice name)
+/* The binary search compares only prefixes, and finds the first of the few rows that share one. */
+const struct redis_command *redis_command_find(struct slice name)
 {
-    return bsearch(&name, COMMANDS, sizeof COMMANDS / sizeof *COMMANDS, sizeof *COMMANDS,
-                   table_compare);
+    const struct redis_command *row = COMMANDS;
+    char padded[REDIS_NAME_SIZE] = {};
+    uint64_t prefix;
+
+    if (name.size == 0 || name.size >= sizeof padded || name.data[name.size - 1] == 0)
+        return NULL;
+    for (size_t i = 0; i < name.size; i++)
+        padded[i] = (char)text_lower(name.data[i]);
+    prefix = table_prefix(padded);
+#pragma GCC unroll 16
+    for (size_t left = COMMAND_COUNT; left > 1; left -= left / 2)
+        if (table_prefix(row[left / 2 - 1].name) < prefix)
+            row += left / 2;
+    for (; row < COMMANDS + COMMAND_COUNT && table_prefix(row->name) == prefix; row++)
+        if (memcmp(row->name, padded, sizeof padded) == 0)
+            return row;
+    return NULL;
+}
+
+/* Returns whether there is a handler for one key, and it may change the key. */
+static bool table_writes(const struct redis_command *command)
+{
+    return command && command->run && command->writes && command->form != READ_PART;
 }
 
 unsigned redis_key_at(struct slice name)
 {
-    const struct redis_command *command = table_command(name);
+    const struct redis_command *command = redis_command_find(name);
 
     return command ? command->key : 0;
 }
@@ -82,7 +104,7 @@ static uint32_t call_count(struct slice text)
 
     for (; reader_left(&in) > 0; count++)
         (void)read_slice(&in, read_u32(&in));
-    return in.is_bad || count > ARGS_MAX ? 0 : count;
+    return in.is_bad || count > REDIS_ARGS_MAX ? 0 : count;
 }
 
 bool redis_call_is_sound(struct slice text)
@@ -92,9 +114,7 @@ bool redis_call_is_sound(struct slice text)
 
 bool redis_writes(struct slice name)
 {
-    const struct redis_command *command = table_command(name);
-
-    return command && command->writes;
+    return table_writes(redis_command_find(name));
 }
 
 bool redis_call_writes(struct slice text)
@@ -118,16 +138,18 @@ void redis_call_read(struct redis_call *call, struct slice text)
 
 void redis_call_make(struct redis_call *call)
 {
-    const struct redis_command *command = table_command(call->args[0]);
+    const struct redis_command *command = redis_command_find(call->args[0]);
+    bool writes = table_writes(command);
 
-    call->changes += command && command->writes;
-    hash_expire(call, command && command->writes);
+    call->changes += writes;
+    hash_expire(call, writes);
     call->value->was_absent |= call->value->type == REDIS_NONE;
-    if (!command)
+    if (!command || !command->run)
         reply_error(call, "ERR unknown command");
-    else if (call->count <= command->key || !redis_arity_fits(command->arity, call->count))
+    else if (call->count <= command->key ||
+             !redis_arity_fits(command->form == EACH_KEY ? 2 : command->arity, call->count))
         reply_error(call, "ERR wrong number of arguments");
-    else if (command->writes && call->edit->events)
+    else if (writes && call->edit->events)
         redis_event_run(call, command->name, command->run);
     else
         command->run(call);

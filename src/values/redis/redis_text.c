@@ -1,5 +1,5 @@
 /* redis_text.c: BITOP and LCS, which are made of commands whose arguments are the texts of all keys
- * (builtins.lua). The key lends its owner, and nothing else. */
+ * (redis_compose_string.c). The key lends its owner, and nothing else. */
 #include "redis_room.h"
 
 /* --- BITJOINED key word text ... */

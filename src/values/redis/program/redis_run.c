@@ -18,26 +18,82 @@ static bool run_is_command(enum program_kind kind)
     return kind >= PROGRAM_CALL && kind <= PROGRAM_REPLY;
 }
 
-/* Decodes the command of a record. Returns false if it is malformed. */
-static bool run_decode(const struct redis_run *run, const struct program_record *record,
-                       struct run_call *call)
-{
-    const struct redis_edit edit = {.alloc = run->call->alloc, .context = run->call->context};
-    struct redis_call decoded = {.edit = &edit};
+/* An entry of redis_run.decoded. */
+struct run_decoded {
+    size_t offset; /* of the record's text in the program */
+    const struct redis_command *command;
+    uint32_t count;
+    struct slice args[];
+};
 
-    redis_call_read(&decoded, record->text);
-    *call = (struct run_call){.args = decoded.args,
-                              .count = decoded.count,
-                              .is_resp3 = run->head.flags & PROGRAM_RESP3,
-                              .is_taking = record->kind == PROGRAM_TAKE,
-                              .ticket = record->kind == PROGRAM_TAKE ? record->number : 0};
-    if (call->count == 0)
+static size_t run_offset(const struct redis_run *run, const struct program_record *record)
+{
+    return (size_t)(record->text.data - run->call->steps.data);
+}
+
+/* Appends the command of a record to run->decoded, and returns it. NULL: `status` is set. */
+static struct run_decoded *run_decode(struct redis_run *run, const struct program_record *record)
+{
+    struct reader in = reader_over(record->text);
+    struct run_decoded *decoded;
+    size_t size = sizeof *decoded;
+    uint32_t count = 0;
+
+    for (; reader_left(&in) > 0; count++, size += sizeof *decoded->args)
+        (void)read_slice(&in, read_u32(&in));
+    if (!run_check(run, in.is_bad || count == 0 || count > REDIS_ARGS_MAX ? STATUS_BAD : STATUS_OK))
+        return NULL;
+    decoded = (void *)buffer_reserve(&run->decoded, size);
+    if (!run_check(run, decoded ? STATUS_OK : STATUS_OVERLOAD))
+        return NULL;
+    run->decoded.size += size;
+    *decoded = (struct run_decoded){.offset = run_offset(run, record), .count = count};
+    in = reader_over(record->text);
+    for (uint32_t i = 0; i < count; i++)
+        decoded->args[i] = read_slice(&in, read_u32(&in));
+    return decoded;
+}
+
+/* Returns the call of a record, which must not precede the one that was requested last. */
+static struct run_call run_call_of(struct redis_run *run, const struct program_record *record)
+{
+    const struct run_decoded *decoded = (void *)(run->decoded.data + run->decoded_at);
+
+    while (decoded->offset != run_offset(run, record))
+        decoded = (const void *)(decoded->args + decoded->count);
+    run->decoded_at = (size_t)((const uint8_t *)decoded - run->decoded.data);
+    return (struct run_call){.command = decoded->command,
+                             .args = decoded->args,
+                             .count = decoded->count,
+                             .is_resp3 = run->head.flags & PROGRAM_RESP3,
+                             .is_taking = record->kind == PROGRAM_TAKE,
+                             .ticket = record->kind == PROGRAM_TAKE ? record->number : 0};
+}
+
+/* Decodes and validates a command or script, and announces its keys. */
+static bool run_prepare_call(struct redis_run *run, const struct program_record *record)
+{
+    struct run_decoded *decoded = run_decode(run, record);
+    const struct redis_command *command;
+
+    if (!decoded)
         return false;
-    if (record->kind == PROGRAM_EVAL)
-        return call->args[0].size == PROGRAM_SHA_SIZE &&
-               (uint32_t)record->number < call->count - ((record->number & EVAL_FUNCTION) != 0);
-    call->command = run_command_find(call->args[0]);
-    return call->command && redis_arity_fits(call->command->arity, call->count);
+    if (record->kind == PROGRAM_EVAL) {
+        uint32_t first = record->number & EVAL_FUNCTION ? 2 : 1, keys = (uint32_t)record->number;
+
+        if (decoded->args[0].size != PROGRAM_SHA_SIZE || (uint64_t)first + keys > decoded->count)
+            return false;
+        for (uint32_t i = 0; i < keys; i++)
+            run_expect_key(run, decoded->args[first + i]);
+        return true;
+    }
+    command = decoded->command = redis_command_find(decoded->args[0]);
+    if (!command || command->is_internal || !redis_arity_fits(command->arity, decoded->count))
+        return false;
+    if (record->kind == PROGRAM_CALL)
+        run_expect(run, &(struct run_call){
+                            .command = command, .args = decoded->args, .count = decoded->count});
+    return true;
 }
 
 /* Validates the records, learns the sources and cursors, and announces the keys. */
@@ -45,7 +101,6 @@ static enum status run_prepare(struct redis_run *run)
 {
     struct reader in = run->rest;
     struct program_record record;
-    struct run_call call;
     bool is_good = true;
 
     while (is_good && program_take(&in, &record)) {
@@ -55,16 +110,11 @@ static enum status run_prepare(struct redis_run *run)
             is_good = program_put(&run->cursors, record.kind, record.number, record.text);
         else if (record.kind == PROGRAM_WATCH && record.text.size > 0)
             run->keys->expect(run->keys->context, record.text);
-        else if (record.kind == PROGRAM_BLOCK || record.kind == PROGRAM_REPLY)
-            continue;
-        else if (!run_is_command(record.kind) || !run_decode(run, &record, &call))
-            is_good = false;
-        else if (record.kind == PROGRAM_CALL)
-            run_expect(run, &call);
-        else if (record.kind == PROGRAM_EVAL)
-            for (uint32_t i = 1; i <= (uint32_t)record.number; i++)
-                run_expect_key(run, call.args[i + ((record.number & EVAL_FUNCTION) != 0)]);
+        else if (record.kind != PROGRAM_BLOCK && record.kind != PROGRAM_REPLY)
+            is_good = run_is_command(record.kind) && run_prepare_call(run, &record);
     }
+    if (run->status == STATUS_OVERLOAD)
+        return run->status;
     return is_good && !in.is_bad ? STATUS_OK : STATUS_BAD;
 }
 
@@ -82,12 +132,12 @@ static bool run_take_unit(struct redis_run *run)
     run->is_block = false;
     while (left > 0 && program_take(&in, &record)) {
         struct reader words = reader_over(record.text);
-        const struct run_command *command;
+        const struct redis_command *command;
 
         run->is_block |= record.kind == PROGRAM_BLOCK;
         left = record.kind == PROGRAM_BLOCK ? record.number : left - run_is_command(record.kind);
         if (run_is_command(record.kind) && run->out->size > WRITE_REPLY_SIZE) {
-            command = run_command_find(read_slice(&words, read_u32(&words)));
+            command = redis_command_find(read_slice(&words, read_u32(&words)));
             may_write |= !command || command->writes;
         }
     }
@@ -126,10 +176,10 @@ static bool run_watch(struct redis_run *run, const struct program_record *watch,
 static bool run_record(struct redis_run *run, const struct program_record *record)
 {
     struct slice reply = record->text;
-    struct run_call call;
 
     if (record->kind != PROGRAM_REPLY) {
-        (void)run_decode(run, record, &call);
+        struct run_call call = run_call_of(run, record);
+
         if (record->kind == PROGRAM_EVAL)
             return run_eval(run, record->number, &call);
         call.is_tracked = run->head.flags & PROGRAM_TRACKED && !call.command->writes;
@@ -150,6 +200,7 @@ static bool run_unit(struct redis_run *run)
 {
     struct value_suspension *suspension = run->keys->suspension;
     struct program_record record;
+    struct run_count *counts;
 
     for (struct reader in = run->unit; program_take(&in, &record); run->unit = in) {
         if (suspension && suspension->work > SCRIPT_SLICE)
@@ -164,11 +215,11 @@ static bool run_unit(struct redis_run *run)
     if (!suspension && run->progress.writes == run->before_unit.writes &&
         run->out->size - run->before_unit.out > READ_REPLY_SIZE)
         return run_stop(run, PROGRAM_DECLINED, 0);
-    for (size_t i = 0; run->has_unit_calls && i < RESP_COMMANDS_MAX; i++) {
-        run->calls[i] += run->unit_calls[i];
-        run->unit_calls[i] = 0;
+    counts = (void *)run->counts.data;
+    for (size_t i = 0; i < run->counts.size / sizeof *counts; i++) {
+        counts[i].finished += counts[i].current;
+        counts[i].current = 0;
     }
-    run->has_unit_calls = false;
     return true;
 }
 
@@ -178,14 +229,15 @@ static bool run_unit(struct redis_run *run)
 static enum status run_finish(struct redis_run *run)
 {
     bool is_discarded = run->stop.kind && run->progress.writes != run->before_unit.writes;
+    const struct run_count *counts = (void *)run->counts.data;
     bool has_fitted = true;
 
     if (run->stop.kind)
         run->out->size = is_discarded ? 0 : run->before_unit.out;
-    for (size_t i = 0; !is_discarded && run_command_at(i); i++)
-        if (run->calls[i] > 0)
-            has_fitted &= program_put(run->out, PROGRAM_CALLS, run->calls[i],
-                                      slice_text(run_command_at(i)->name));
+    for (size_t i = 0; !is_discarded && i < run->counts.size / sizeof *counts; i++)
+        if (counts[i].finished > 0)
+            has_fitted &= program_put(run->out, PROGRAM_CALLS, counts[i].finished,
+                                      slice_text(counts[i].command->name));
     if (run->stop.kind)
         has_fitted &= program_put(run->out, run->stop.kind, run->stop.number, run->stop.text);
     return !has_fitted ? STATUS_TOO_LARGE : is_discarded ? STATUS_NOT_MODIFIED : STATUS_OK;
@@ -208,6 +260,8 @@ static enum status run_open(struct redis_run *run)
     buffer_init(&run->text, run->out->max);
     buffer_init(&run->written, SIZE_MAX / 2);
     buffer_init(&run->cursors, VALUE_SIZE_MAX);
+    buffer_init(&run->counts, RESP_COMMANDS_MAX * sizeof(struct run_count));
+    buffer_init(&run->decoded, SIZE_MAX / 2);
     if (!run->cache)
         return STATUS_OVERLOAD;
     return program_take_head(&run->rest, &run->head) ? run_prepare(run) : STATUS_BAD;
@@ -220,6 +274,8 @@ static void run_close(struct redis_run *run)
     buffer_close(&run->text);
     buffer_close(&run->written);
     buffer_close(&run->cursors);
+    buffer_close(&run->counts);
+    buffer_close(&run->decoded);
 }
 
 void redis_run_abandon(struct value_suspension *suspension)
@@ -251,7 +307,7 @@ static enum status run_suspended(const struct value_call *call, const struct val
     if (status == STATUS_OK && run->will_wait && run->progress.writes == 0)
         status = STATUS_MISSING;
     suspension->size = run->answers.capacity + run->text.capacity + run->written.capacity +
-                       (run->script.lua ? script_size(run->script.lua) : 0);
+                       run->decoded.capacity + (run->script.lua ? script_size(run->script.lua) : 0);
     if (status != STATUS_COLD && status != STATUS_INCOMPLETE)
         redis_run_abandon(suspension);
     return status;

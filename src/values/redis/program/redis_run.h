@@ -7,39 +7,28 @@
 #define GOSSAMER_REDIS_RUN_H
 
 #include "redis_program.h"
-#include "redis_room.h"
+#include "redis_table.h"
 #include "script.h"
 
 /* What the value type keeps between calls (value_call.cache). */
 struct redis_cache {
-    /* Built-in scripts have their own code cache, because they run inside clients' scripts. */
-    struct script_code_cache *code, *builtin_code;
+    struct script_code_cache *code;
     uint64_t work; /* units (script.h) that all edits have used */
     uint32_t source_count;
     size_t source_bytes;
     struct blob *sources[RESP_SCRIPTS_MAX]; /* the texts of PROGRAM_SOURCE records */
 };
 
-/* A row of redis_commands.def, as far as programs need it. */
-struct run_command {
-    const char *name;
-    int arity;
-    bool reads, writes; /* the scope that it needs */
-    unsigned flags;     /* CMD_* bits */
-    enum run_join { JOIN_ONE, JOIN_SUM, JOIN_LIST, JOIN_OK } join;
-    uint8_t width;
-};
-
 /* A command that is to run, and its caller. */
 struct run_call {
-    const struct run_command *command; /* NULL: it is internal, or unknown */
+    const struct redis_command *command; /* NULL for a script */
+    const struct redis_command *whole;   /* the composed command of which it is a part, or NULL */
     const struct slice *args;
     uint32_t count;
     bool is_resp3;
-    bool is_tracked;     /* the keys that it reads get a PROGRAM_READ */
-    bool is_taking;      /* it is a PROGRAM_TAKE, or a part of one */
-    uint64_t ticket;     /* of that */
-    const char *builtin; /* the name of the built-in script that has called it, or NULL */
+    bool is_tracked; /* the keys that it reads get a PROGRAM_READ */
+    bool is_taking;  /* it is a PROGRAM_TAKE, or a part of one */
+    uint64_t ticket; /* of that */
 };
 
 /* The counters that are set back together with the changes of a command. */
@@ -48,6 +37,12 @@ struct run_progress {
     uint32_t deletes; /* keys that DEL and UNLINK have named in the current unit */
     size_t written;   /* bytes of redis_run.written */
     size_t out;       /* bytes of the reply; only in a saved copy */
+};
+
+/* How often clients' scripts have called a command. */
+struct run_count {
+    const struct redis_command *command;
+    uint32_t finished, current; /* in the finished units, and in the current one */
 };
 
 /* The client's script that is running. */
@@ -71,6 +66,9 @@ struct redis_run {
     struct buffer text;    /* a reply that is not one of those answers */
     struct buffer written; /* n x (size u16 | row name), once for each run of writes to a key */
     struct buffer cursors; /* the PROGRAM_CURSOR records of the program and of its reply */
+    struct buffer counts;  /* n x struct run_count */
+    struct buffer decoded; /* the commands of the program, each followed by its arguments */
+    size_t decoded_at;     /* the offset of the one that has run last */
     enum status status;
     struct program_record stop; /* kind 0: none */
     struct reader rest;         /* the units that have not begun */
@@ -82,10 +80,6 @@ struct redis_run {
     uint64_t steps;    /* so far; each gets another random seed */
     uint64_t work;     /* units (script.h) so far */
     uint64_t work_max; /* at which the current unit is declined */
-    /* How often clients' scripts have called each row of run_command_at: in the finished units, and
-     * in the current one. */
-    uint32_t calls[RESP_COMMANDS_MAX], unit_calls[RESP_COMMANDS_MAX];
-    bool has_unit_calls;
 };
 
 /* --- redis_run.c */
@@ -144,19 +138,19 @@ bool run_publish(struct redis_run *run, const struct run_call *call, enum progra
 bool run_list(struct redis_run *run, const struct run_call *call, struct slice *reply);
 
 /* --- redis_run_command.c */
-/* Returns a row of the command table, or NULL after the last one. */
-const struct run_command *run_command_at(size_t index);
-/* Returns the row of a name in any case, or NULL. */
-const struct run_command *run_command_find(struct slice name);
 /* Announces the keys of a command, as far as they are easy to find. */
 void run_expect(struct redis_run *run, const struct run_call *call);
 /* Runs any command other than a script and PUBLISH. If it is interrupted and the program can be
  * suspended, it has changed nothing, and may run again. */
 bool run_command(struct redis_run *run, const struct run_call *call, struct slice *reply);
-/* Creates a script with the limits of the program's source of keys. NULL: it is interrupted. */
-struct script *run_script_new(struct redis_run *run, struct script_input *input);
+
+/* --- redis_compose.c */
+/* Runs a command with CMD_BUILTIN, which is composed of commands on one key. */
+bool run_composed(struct redis_run *run, const struct run_call *call, struct slice *reply);
 
 /* --- redis_run_script.c */
+/* Returns the limits of a script, which depend on whether the program can be suspended. */
+const struct script_limits *run_limits(const struct redis_run *run);
 /* Starts or continues the script of a PROGRAM_EVAL, and appends its records to the reply. */
 bool run_eval(struct redis_run *run, uint64_t number, const struct run_call *call);
 
@@ -168,7 +162,5 @@ void redis_cache_delete(void *cache);
 void redis_cache_learn(struct redis_cache *cache, struct slice text);
 /* Sets `source` to the script with this SHA-1, valid until the next is learned. False: unknown. */
 bool redis_cache_find(const struct redis_cache *cache, struct slice sha, struct slice *source);
-/* Returns the script in builtins.lua for a command with CMD_BUILTIN. */
-struct slice redis_builtin_text(struct slice name);
 
 #endif

@@ -94,8 +94,9 @@ static struct slice key_encode(struct redis_run *run, const struct run_call *cal
     edit_put(&out, &step); /* only the fixed fields fit */
     out = writer_over(bytes + head, step.text.size);
     redis_call_put(&out, call->args, call->count);
-    if (call->builtin && redis_writes(call->args[0]))
-        redis_step_within(bytes + head - EDIT_STEP_SIZE, call->args[0], slice_text(call->builtin));
+    if (call->whole && call->command->writes)
+        redis_step_within(bytes + head - EDIT_STEP_SIZE, call->args[0],
+                          slice_text(call->whole->name));
     return slice_of(bytes, head + step.text.size);
 }
 
@@ -116,7 +117,7 @@ static bool key_note_empty(struct redis_run *run, const struct run_call *call, s
     struct reader in;
 
     if (!edit_append(&steps, &(struct edit_step){.kind = EDIT_EXPORT, .flags = EDIT_NX}) ||
-        (redis_word(call->args[0], "xreadof") &&
+        (redis_command_is(call->command, "xreadof") &&
          !redis_step_put(&steps, EDIT_CALL, false, args, 2)))
         return run_check(run, STATUS_OVERLOAD);
     if (!run_apply(run, name, buffer_slice(&steps), &answer))
@@ -149,7 +150,7 @@ bool run_on_key(struct redis_run *run, const struct run_call *call, unsigned at,
                 struct slice *reply)
 {
     /* Only the push of a move has this flag. */
-    bool may_wait = call->is_taking && !(call->command && call->command->flags & CMD_GROWS);
+    bool may_wait = call->is_taking && !(call->command->flags & CMD_GROWS);
     struct edit_answer answer;
     struct slice name, steps;
 
@@ -160,19 +161,18 @@ bool run_on_key(struct redis_run *run, const struct run_call *call, unsigned at,
         return run_check(run, STATUS_PERMISSION);
     *reply = slice_text("-WRONGTYPE The key holds a part of a large file, or a setting of its "
                         "bucket: use /v1/files, S3 or `gossamer file`\r\n");
-    if (name.data != call->args[at].data && file_key_is_internal(name) &&
-        redis_writes(call->args[0]))
+    if (name.data != call->args[at].data && file_key_is_internal(name) && call->command->writes)
         return true;
     *reply = slice_text("-ERR the command exceeds 8 MiB\r\n");
     steps = key_encode(run, call, may_wait ? call->ticket : 0);
     if (steps.size == 0)
         return true;
-    run->progress.deletes += call->command && call->command->flags & CMD_DELETES;
+    run->progress.deletes += (call->command->flags & CMD_DELETES) != 0;
     *reply = slice_text("-WRONGTYPE Operation against a key holding the wrong kind of value: a "
                         "large file, table or CRDT\r\n");
     /* The front end can run other commands on a type that Redis does not have. */
     if (!run_apply(run, name, steps, &answer))
-        return run->status == STATUS_TYPE && (run->script.lua || call->builtin) &&
+        return run->status == STATUS_TYPE && (run->script.lua || call->whole) &&
                run_check(run, STATUS_OK);
     if (call->is_tracked && !run_fits(run, program_put(run->out, PROGRAM_READ, 0, name)))
         return false;

@@ -31,9 +31,9 @@ bool run_keyless(struct redis_run *run, const struct run_call *call, struct slic
     struct redis_call out = {.args = call->args, .count = call->count, .reply = &run->text};
 
     run->text.size = 0;
-    if (redis_word(call->args[0], "time"))
+    if (redis_command_is(call->command, "time"))
         keyless_time(run, &out);
-    else if (redis_word(call->args[0], "wait") || redis_word(call->args[0], "waitaof"))
+    else if (redis_command_is(call->command, "wait") || redis_command_is(call->command, "waitaof"))
         keyless_wait(&out);
     else if (call->count == 2) /* PING or ECHO */
         reply_bulk(&out, call->args[1]);
@@ -48,7 +48,7 @@ bool run_keyless(struct redis_run *run, const struct run_call *call, struct slic
 bool run_publish(struct redis_run *run, const struct run_call *call, enum program_kind kind,
                  bool counts, struct slice *reply)
 {
-    struct value_query query = {.kind = redis_word(call->args[0], "spublish")
+    struct value_query query = {.kind = redis_command_is(call->command, "spublish")
                                             ? QUERY_SHARD_SUBSCRIBERS
                                             : QUERY_SUBSCRIBERS};
     struct redis_call out = {.reply = &run->text};

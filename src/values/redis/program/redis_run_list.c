@@ -104,7 +104,9 @@ static bool list_add(struct redis_run *run, struct listing *list, struct slice n
     if (!glob_fits(&list->pattern, args[1]))
         return true;
     if (!is_certain || list->type.data) {
-        if (!run_on_key(run, &(struct run_call){.args = args, .count = 2}, 1, &type))
+        struct run_call call = {.command = redis_command_find(args[0]), .args = args, .count = 2};
+
+        if (!run_on_key(run, &call, 1, &type))
             return false;
         type = slice_of(type.data + 1, type.size - 3);
         if (redis_word(type, "none") ||

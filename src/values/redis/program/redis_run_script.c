@@ -5,31 +5,42 @@
 #include "token.h"
 
 #define WORK_PER_US 100u
+/* The limits of a script that cannot be suspended. Beyond them its unit is declined. */
+#define DIRECT_SCRIPT_STEPS 1000000u /* instructions, and units of work: 10 ms */
+#define DIRECT_SCRIPT_MEMORY (32u << 20)
+
+const struct script_limits *run_limits(const struct redis_run *run)
+{
+    static const struct script_limits limits[] = {{DIRECT_SCRIPT_STEPS, DIRECT_SCRIPT_MEMORY},
+                                                  {RESP_SCRIPT_STEPS, RESP_SCRIPT_MEMORY}};
+
+    return &limits[run->keys->suspension != NULL];
+}
 
 /* Returns the error reply for a command that the script may not call, or NULL. */
 static const char *script_refusal(struct redis_run *run, const struct run_call *call)
 {
-    const struct run_command *command = call->command;
-    unsigned flags = command ? command->flags : 0;
-    bool writes = command ? command->writes : redis_writes(call->args[0]);
-    bool uses_database = !(flags & CMD_KEYLESS) && !redis_word(call->args[0], "select");
+    const struct redis_command *command = call->command;
+    bool uses_database;
 
-    if (!command && redis_key_at(call->args[0]) == 0)
+    if (!command)
         return "-ERR Unknown command called from script\r\n";
-    if (run->head.flags & PROGRAM_NO_READ && (command ? command->reads : !writes))
+    uses_database = !(command->flags & CMD_KEYLESS) && !redis_command_is(command, "select");
+    if (run->head.flags & PROGRAM_NO_READ && command->reads)
         return "-NOPERM this token lacks the scope 'read'\r\n";
-    if (run->head.flags & PROGRAM_NO_PUBLISH && flags & CMD_PUBLISHES)
+    if (run->head.flags & PROGRAM_NO_PUBLISH && command->flags & CMD_PUBLISHES)
         return "-NOPERM this token may not publish\r\n";
     if (run->script.is_elsewhere && uses_database)
         return "-ERR a script cannot use the keys of another database\r\n";
-    if (command && !redis_arity_fits(command->arity, call->count))
+    if (!redis_arity_fits(command->arity, call->count))
         return "-ERR Wrong number of args calling command from script\r\n";
-    if (writes && script_is_read_only(run->script.lua))
+    if (command->writes && script_is_read_only(run->script.lua))
         return "-ERR Write commands are not allowed from read-only scripts.\r\n";
     if (run->head.flags & PROGRAM_FULL && !run->script.may_grow &&
-        redis_may_grow(flags, call->args))
+        redis_may_grow(command->flags, call->args))
         return "-" REDIS_OOM "\r\n";
-    run->script.may_grow |= writes && uses_database; /* it is not stopped after its first write */
+    /* It is not stopped after its first write. */
+    run->script.may_grow |= command->writes && uses_database;
     return NULL;
 }
 
@@ -48,17 +59,15 @@ static struct slice script_select(struct redis_run *run, struct slice name)
 
 static bool script_command(struct redis_run *run, struct run_call *call, struct slice *reply)
 {
-    bool writes = call->command ? call->command->writes : redis_writes(call->args[0]);
-
-    if (call->command && call->command->flags & CMD_PUBLISHES)
+    if (call->command->flags & CMD_PUBLISHES)
         return run_publish(run, call, PROGRAM_MESSAGE, !script_call_is_ignored(run->script.lua),
                            reply);
-    if (redis_word(call->args[0], "select")) {
+    if (redis_command_is(call->command, "select")) {
         *reply = script_select(run, call->args[1]);
         return true;
     }
-    call->is_tracked = run->head.flags & PROGRAM_TRACKED && !writes;
-    run->script.has_read |= call->is_tracked && redis_key_at(call->args[0]) > 0;
+    call->is_tracked = run->head.flags & PROGRAM_TRACKED && !call->command->writes;
+    run->script.has_read |= call->is_tracked && call->command->key > 0;
     if (!run_command(run, call, reply))
         return false;
     if (slice_equal(*reply, slice_text(ARITY_ERROR)))
@@ -72,18 +81,34 @@ static void script_charge(struct redis_run *run)
     run->script.charged = script_spent(run->script.lua);
 }
 
+/* Counts a call for INFO. Scripts use few kinds of commands, so the list is short. */
+static bool script_count_call(struct redis_run *run, const struct redis_command *command)
+{
+    struct run_count *counts = (void *)run->counts.data;
+
+    for (size_t i = 0; i < run->counts.size / sizeof *counts; i++)
+        if (counts[i].command == command) {
+            counts[i].current++;
+            return true;
+        }
+    return buffer_append(&run->counts, &(struct run_count){command, 0, 1}, sizeof *counts) ||
+           run_check(run, STATUS_OVERLOAD);
+}
+
 /* Runs the command that the script has called, and records it for INFO, MONITOR and SLOWLOG. */
 static bool script_execute_call(void *context, struct script *script, struct slice *reply)
 {
     struct redis_run *run = context;
     struct run_call call = {.is_resp3 = script_call_is_resp3(script)};
     const char *refusal;
+    bool is_public;
     uint64_t work;
 
     script_charge(run);
     work = run->work;
     call.args = script_call(script, &call.count);
-    call.command = run_command_find(call.args[0]);
+    call.command = redis_command_find(call.args[0]);
+    is_public = call.command && !call.command->is_internal;
     refusal = script_refusal(run, &call);
     if (refusal)
         *reply = slice_text(refusal);
@@ -94,11 +119,10 @@ static bool script_execute_call(void *context, struct script *script, struct sli
         script_spend(script, work);
         run->script.charged += work;
     }
-    if (call.command)
-        run->unit_calls[call.command - run_command_at(0)]++;
-    run->has_unit_calls = true;
+    if (is_public && !script_count_call(run, call.command))
+        return false;
     run->script.has_failed_call = reply->data[0] == '-';
-    if (call.command && !refusal && work / WORK_PER_US >= run->head.trace_us &&
+    if (is_public && !refusal && work / WORK_PER_US >= run->head.trace_us &&
         run->out->size < run->out->max / 2)
         (void)program_put_command(run->out, PROGRAM_TRACE, work / WORK_PER_US, call.args,
                                   call.count);
@@ -125,10 +149,14 @@ static bool script_find(struct redis_run *run, struct slice sha, struct slice *s
 
 static bool script_start(struct redis_run *run, uint64_t number, const struct run_call *call)
 {
+    struct value_suspension *suspension = run->keys->suspension;
     struct script_input input = {.is_read_only = number & EVAL_READ_ONLY,
                                  .is_library = number & EVAL_FUNCTION,
                                  .key_count = (uint32_t)number,
                                  .is_resp3 = call->is_resp3,
+                                 .wall_ms = run->call->wall_ms,
+                                 .code_cache = run->cache->code,
+                                 .slice_work = suspension ? &suspension->work : NULL,
                                  .execute = script_execute_call,
                                  .context = run};
 
@@ -138,8 +166,13 @@ static bool script_start(struct redis_run *run, uint64_t number, const struct ru
     input.args = input.keys + input.key_count;
     input.arg_count = call->count - 1 - input.is_library - input.key_count;
     run->script = (struct run_script){.may_grow = number & EVAL_ALLOWS_OOM};
-    return script_find(run, call->args[0], &input.text) &&
-           (run->script.lua = run_script_new(run, &input));
+    if (!script_find(run, call->args[0], &input.text))
+        return false;
+    if (run->work > run->work_max)
+        return run_stop(run, PROGRAM_DECLINED, 0);
+    input.seed = run_seed(run);
+    run->script.lua = script_new(&input, run_limits(run));
+    return run_check(run, run->script.lua ? STATUS_OK : STATUS_OVERLOAD);
 }
 
 /* As in Redis 7.0, a script that reads any key is tracked for all keys that it declares. */

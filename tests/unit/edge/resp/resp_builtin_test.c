@@ -1,4 +1,4 @@
-/* resp_builtin_test.c: commands that are scripts reply as redis-server 7.0 does. */
+/* resp_builtin_test.c: composed commands reply as redis-server 7.0 does. */
 #include "resp_owner.h"
 
 static void assert_replies(const char *const (*rows)[2])
@@ -114,6 +114,55 @@ TEST(test_no_list_is_not_no_string)
         {"BZPOPMIN a b 0", "+QUEUED\r\n"},
         {"BLMOVE a b LEFT LEFT 0", "+QUEUED\r\n"},
         {"EXEC", "*3\r\n*-1\r\n*-1\r\n$-1\r\n"},
+        {NULL, NULL},
+    };
+
+    assert_replies(rows);
+}
+
+TEST(test_an_error_undoes_the_earlier_parts)
+{
+    static const char *const rows[][2] = {
+        {"RPUSH l x", ":1\r\n"},
+        {"SADD s x", ":1\r\n"},
+        {"LMOVE l s LEFT LEFT",
+         "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n"},
+        {"SMOVE s l x", "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n"},
+        {"EXISTS l s", ":2\r\n"},
+        {NULL, NULL},
+    };
+
+    assert_replies(rows);
+}
+
+TEST(test_counts_are_integers)
+{
+    static const char *const rows[][2] = {
+        {"LMPOP 0x1 l LEFT", "-ERR numkeys should be greater than 0\r\n"},
+        {"LMPOP 1 l LEFT COUNT 1.5", "-ERR count should be greater than 0\r\n"},
+        {"LMPOP 9223372036854775807 l LEFT", "-ERR syntax error\r\n"},
+        {"ZUNION 01 a", "-ERR value is not an integer or out of range\r\n"},
+        {"MSETEX 2147483647 a 1", "-ERR syntax error\r\n"},
+        {NULL, NULL},
+    };
+
+    assert_replies(rows);
+}
+
+TEST(test_streams)
+{
+    static const char *const rows[][2] = {
+        {"XADD x 1-0 f v", "$3\r\n1-0\r\n"},
+        {"XADD x 2-0 f v", "$3\r\n2-0\r\n"},
+        {"XREAD COUNT 2 COUNT 1 STREAMS none x 0 0",
+         "*1\r\n*2\r\n$1\r\nx\r\n*1\r\n*2\r\n$3\r\n1-0\r\n*2\r\n$1\r\nf\r\n$1\r\nv\r\n"},
+        {"XREAD COUNT 1 COUNT 1", "-ERR syntax error\r\n"},
+        {"XGROUP CREATE x g 1", "+OK\r\n"},
+        {"XREADGROUP GROUP g c STREAMS x >",
+         "*1\r\n*2\r\n$1\r\nx\r\n*1\r\n*2\r\n$3\r\n2-0\r\n*2\r\n$1\r\nf\r\n$1\r\nv\r\n"},
+        {"XDEL x 2", ":1\r\n"},
+        {"XREADGROUP GROUP g c STREAMS x 0",
+         "*1\r\n*2\r\n$1\r\nx\r\n*1\r\n*2\r\n$3\r\n2-0\r\n*-1\r\n"},
         {NULL, NULL},
     };
 
