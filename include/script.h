@@ -101,11 +101,6 @@ struct script_input {
     bool is_read_only; /* The client used EVAL_RO or EVALSHA_RO; see script_is_read_only. */
     struct script_code_cache *code_cache; /* If this is NULL, nothing is cached. */
     bool is_resp3; /* The script's own reply is encoded in RESP3 instead of RESP2. */
-    /* The script is part of Gossamer and implements a command, so its error messages omit the
-     * script's hash and line number. It has two more functions. redis.tell(command, ...) finishes
-     * the script with that command's reply, unchanged. After redis.list(n), the script instead
-     * finishes with an array of the replies to the next n calls of redis.tell. */
-    bool is_builtin;
     /* The counter of the work done in the current time slice, or NULL if the script must never
      * pause. The script adds its work to the counter and pauses when the counter exceeds
      * SCRIPT_SLICE. The counter must outlive the script; reset it in each loop iteration. */
@@ -128,8 +123,6 @@ enum script_state script_resume(struct script *script, struct slice reply);
 void script_spend(struct script *script, uint64_t work);
 /* Returns the work that the script has done, including that of script_spend. */
 uint64_t script_spent(const struct script *script);
-/* Raises the script's work limit by `work`. The instruction limit does not change. */
-void script_allow(struct script *script, uint64_t work);
 /* Returns the command that the script is waiting for, as an array of the name and the arguments,
  * and stores the array's length, at least 1, in `count`. The array is valid until the next
  * script_resume. To reject an unknown or forbidden command, resume with an error reply. */

@@ -68,11 +68,6 @@ void script_walk(struct script *script, size_t size)
     script_count(script, size / 64);
 }
 
-void script_allow(struct script *script, uint64_t work)
-{
-    script->work_max += work;
-}
-
 void script_spend(struct script *script, uint64_t work)
 {
     script->work += work;
@@ -136,7 +131,6 @@ struct script *script_new(const struct script_input *input, const struct script_
     script->random = input->seed;
     script->is_read_only = input->is_read_only;
     script->is_resp3 = input->is_resp3;
-    script->is_ours = input->is_builtin;
     script->is_library = input->is_library;
     script->is_describing = input->is_library && input->function.size == 0;
     script->execute = input->execute;

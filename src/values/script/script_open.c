@@ -488,8 +488,6 @@ static bool open_text(struct script *script)
     if (!script_compile(script))
         return false;
     script->memory.is_opening = true;
-    if (script->is_ours)
-        script_open_ours(script->lua);
     if (!script->is_library) { /* so that no run has to grow the table of globals */
         open_global_list(script->lua, "KEYS", NULL, 0);
         open_global_list(script->lua, "ARGV", NULL, 0);

@@ -11,7 +11,7 @@
 #define CONSTANT_SIZE (256u << 10) /* bytes; the constant area of a region in a pool */
 
 /* The bits of an input, besides its text, that a snapshot depends on. */
-enum { KIND_READ_ONLY = 1, KIND_LIBRARY = 2, KIND_SHA = 4, KIND_BUILTIN = 8 };
+enum { KIND_READ_ONLY = 1, KIND_LIBRARY = 2, KIND_SHA = 4 };
 
 /* A saved Lua state. The fields from `is_read_only` on are those of struct script. */
 struct ready_snapshot {
@@ -76,7 +76,7 @@ static struct slice ready_key(const struct script_input *input)
 static unsigned ready_kind(const struct script_input *input)
 {
     return (input->is_read_only ? KIND_READ_ONLY : 0u) | (input->is_library ? KIND_LIBRARY : 0u) |
-           (input->sha.size > 0 ? KIND_SHA : 0u) | (input->is_builtin ? KIND_BUILTIN : 0u);
+           (input->sha.size > 0 ? KIND_SHA : 0u);
 }
 
 static bool ready_matches(const struct script_ready *ready, const struct script_input *input)

@@ -64,9 +64,8 @@ void script_say_failure(struct script *script, lua_State *lua)
     }
     script_put(script, &text,
                slice_text(lua_isstring(lua, -1) ? lua_tostring(lua, -1) : "ERR unknown error"));
-    if (!script->is_ours)
-        script_put_format(script, &text, " script: %s", script->name);
-    if (!script->is_ours && is_table && lua_isstring(lua, -2))
+    script_put_format(script, &text, " script: %s", script->name);
+    if (is_table && lua_isstring(lua, -2))
         script_put_format(script, &text, ", on %s.", lua_tostring(lua, -2));
     script_say_error(script, slice_of(text.data, text.size));
 }
@@ -174,22 +173,6 @@ static int redis_call(lua_State *lua)
     return 1;
 }
 
-/* What only scripts of ours have: redis.tell(command, ...) ends the script with the reply, byte for
- * byte. */
-static int redis_tell(lua_State *lua)
-{
-    struct script *script = script_of(lua);
-
-    script->is_call_resp3 = script->is_resp3;
-    if (!call_send(lua))
-        return lua_error(lua);
-    script_put(script, &script->said, script->heard);
-    script->is_borrowing = false;
-    script->reply = slice_of(script->said.data, script->said.size);
-    for (;;)
-        script_wait(script, SCRIPT_DONE);
-}
-
 /* --- the rest */
 
 static int redis_error_reply(lua_State *lua)
@@ -294,14 +277,6 @@ static int redis_nothing(lua_State *lua)
 {
     (void)lua;
     return 0;
-}
-
-void script_open_ours(lua_State *lua)
-{
-    lua_getglobal(lua, "redis");
-    lua_pushcfunction(lua, redis_tell);
-    lua_setfield(lua, -2, "tell");
-    lua_pop(lua, 1);
 }
 
 int script_open_redis(lua_State *lua)

@@ -72,8 +72,7 @@ struct script_json {
 struct script {
     enum script_state state;
     bool is_read_only;
-    bool is_resp3; /* the client's protocol */
-    bool is_ours;
+    bool is_resp3;            /* the client's protocol */
     bool is_library;          /* script_input */
     bool is_loading;          /* the top level of that library is running */
     bool is_describing;       /* and no function is called afterwards */
@@ -233,8 +232,6 @@ int script_open_json(lua_State *lua);    /* script_json.c */
 int script_json_decode(lua_State *lua);  /* script_json_read.c: the function cjson.decode */
 int script_open_msgpack(lua_State *lua); /* script_msgpack.c */
 int script_open_struct(lua_State *lua);  /* script_struct.c */
-/* script_open_ours adds what only our own scripts have. */
-void script_open_ours(lua_State *lua);
 /* script_open makes the machine, with all of them, KEYS and ARGV, and pushes the function that the
  * script is; false: its reply says why there is none (script_open.c). */
 bool script_open(struct script *script);

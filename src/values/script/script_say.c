@@ -226,11 +226,8 @@ static void say_value(struct script *script, lua_State *lua)
     case LUA_TTABLE:
         say_table(script, lua);
         break;
-    default: /* scripts of ours have nil for "no list", and false for "no string" */
-        if (script->is_ours && !script->is_resp3)
-            script_put(script, &script->said, slice_text("*-1\r\n"));
-        else
-            say_nothing(script);
+    default:
+        say_nothing(script);
     }
     lua_pop(lua, 1);
 }
