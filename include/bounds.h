@@ -239,6 +239,9 @@
 #define ROUTE_MAX 12                 /* peers named in Gossamer-Route */
 #define LIST_LIMIT_MAX 10000         /* items of one listing page */
 #define LIST_LIMIT_DEFAULT 1000
+#define ERASE_PLAN_MAX                                                                             \
+    (64u << 20)               /* bytes of keys that a job deletes after its reply: a million       \
+                               */
 #define SQL_TIMEOUT_MS 60000u /* the default for a query */
 #define SQL_TIMEOUT_MAX_MS 3600000u
 #define SQL_BODY_MAX (256u << 10)  /* bytes of a request; 4,096 of them may wait */

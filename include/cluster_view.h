@@ -128,6 +128,7 @@ struct result_job {
     uint64_t rate;                    /* of them a second since it began */
     uint32_t parts_done, parts_total; /* partitions */
     uint32_t since_s;                 /* it has run for so long */
+    uint32_t skipped;                 /* JOB_DELETE: held locks that it has left in place */
     struct slice about;               /* namespace/prefix; JOB_MOVE: the namespace */
     const struct result_rollback *rollback; /* JOB_ROLLBACK */
 };

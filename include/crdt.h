@@ -531,6 +531,8 @@ void crdt_context_of_shown(const struct crdt_object *object, uint16_t index,
  * own. */
 void crdt_context_of_write(const struct crdt_object *object, uint64_t actor, uint64_t stamp,
                            struct crdt_context *context);
+/* crdt_context_covers returns whether a context covers a value's dot; NULL covers everything. */
+bool crdt_context_covers(const struct crdt_context *context, const struct crdt_value *value);
 /* crdt_context_stamp_max returns the largest stamp in a context, 0 when empty. */
 uint64_t crdt_context_stamp_max(const struct crdt_context *context);
 

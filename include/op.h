@@ -171,11 +171,10 @@ enum consistency {
 };
 
 /* The preconditions of a request; several may be set. */
-#define CONDITION_MATCH 1u /* If-Match: "a", "b" */
-/* If-None-Match: "a". An OP_DELETE without entity tags: unless the key is a lock that is held. */
-#define CONDITION_NONE_MATCH 2u
-#define CONDITION_EXISTS 4u /* If-Match: * */
-#define CONDITION_ABSENT 8u /* If-None-Match: * */
+#define CONDITION_MATCH 1u      /* If-Match: "a", "b" */
+#define CONDITION_NONE_MATCH 2u /* If-None-Match: "a" */
+#define CONDITION_EXISTS 4u     /* If-Match: * */
+#define CONDITION_ABSENT 8u     /* If-None-Match: * */
 /* With CONDITION_MATCH and no context: the write replaces all siblings, not only the named one. */
 #define CONDITION_EXCLUSIVE 16u
 #define OP_ETAGS_MAX 8
@@ -258,6 +257,14 @@ enum op_field_check {
     FIELD_REDIS_TYPES, /* rows that are neither counters nor registers */
 };
 
+/* Whether an OP_DELETE is part of a flush or of a job. Such a delete also removes a large file.
+ * With a context, it removes only the values in that context, and loses against any later write. */
+enum op_bulk {
+    BULK_NO,
+    BULK_YES,
+    BULK_WITH_LOCKS, /* it also ends a held lock; any other delete of one fails with PRECONDITION */
+};
+
 struct op_kv {
     struct slice body;    /* the value to write, or the argument of the update */
     struct slice meta;    /* the metadata of the value (enum meta_tag) */
@@ -292,6 +299,7 @@ struct op_kv {
     uint64_t field_stamp; /* FIELD_NOT_HIDING */
     enum op_field_check field_check;
     enum op_past past;         /* OP_GET */
+    enum op_bulk bulk;         /* OP_DELETE */
     enum update_kind update;   /* OP_UPDATE */
     enum op_retime retime;     /* OP_PUT, UPDATE_EXPIRY */
     enum value_type only_type; /* OP_DELETE: deletes only values of this type; 0: all */
@@ -362,6 +370,7 @@ struct op_erase {
     bool returns_value;        /* of that OP_DELETE */
     bool has_removed;          /* that OP_DELETE has removed elements */
     bool is_repeat;            /* or may have, without knowing it */
+    bool ends_locks;           /* the namespace is being removed, so held locks are deleted too */
 };
 
 /* Which rows of its key a scan reads. */
@@ -737,7 +746,7 @@ static inline struct slice op_key_prefix(const struct op *op)
 /* op_may_wait returns whether the result may be held back on purpose. */
 static inline bool op_may_wait(const struct op *op)
 {
-    return op->wait_ms > 0 || op->awaits_job;
+    return op->wait_ms > 0 || op->awaits_job || op->kind == OP_ERASE;
 }
 
 /* --- results */

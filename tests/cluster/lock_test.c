@@ -150,7 +150,7 @@ TEST(test_no_plain_write_takes_a_lock_away)
     reply = client_ask(client, &(struct client_request){.method = "DELETE",
                                                         .path = "/v1/kv/strong/kept",
                                                         .fields = "If-Match: *\r\n"});
-    assert_int_equal(reply.status, 204);
+    assert_int_equal(reply.status, 423);
 }
 
 static bool has_file(void *path)

@@ -68,8 +68,7 @@ static int erase_begin(const struct cli *cli, json_t **job, struct cli_reply *re
 {
     char path[CLI_URL_MAX];
     bool awaits = erase_cannot_poll(cli);
-    struct cli_request request = {
-        .method = "DELETE", .path = path, .prepare = awaits ? cli_no_timeout : NULL};
+    struct cli_request request = {.method = "DELETE", .path = path, .prepare = cli_no_timeout};
     int code = erase_path(cli, awaits, path);
 
     if (code == CLI_DONE)
@@ -127,6 +126,9 @@ int cli_kv_erase(struct cli *cli)
     else if (code == CLI_DONE)
         fprintf(stderr, "%sdeleted %s keys with the prefix %s\n", is_terminal ? "\r" : "",
                 CLI_TEXT(job, "done"), cli->arguments[0]);
+    if (code == CLI_DONE && !cli->is_json && cli_integer(job, "skipped") > 0)
+        fprintf(stderr, "held locks left in place: %s; `gossamer locks NS` lists them\n",
+                CLI_TEXT(job, "skipped"));
     if (code == CLI_DONE && !cli_has_text(job, "state", "done"))
         code = cli_fail(CLI_PARTIAL, "run the same command again to continue",
                         "the job %s before all keys were deleted",

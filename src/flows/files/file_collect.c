@@ -205,9 +205,11 @@ static bool collect_part(struct file_collect *collect);
 
 static bool collect_part_op(struct file_collect *collect, flow_step *step, enum op_kind kind)
 {
-    return file_op(
-        &collect->base, step, kind, files_ns(),
-        part_key(collect->base.key, collect->id, collect->parts[collect->part_count - 1]));
+    file_op(&collect->base, step, kind, files_ns(),
+            part_key(collect->base.key, collect->id, collect->parts[collect->part_count - 1]));
+    if (kind == OP_DELETE)
+        collect->base.flow.op.kv.bulk = BULK_YES; /* a part is a manifest */
+    return true;
 }
 
 static bool collect_part_deleted(struct flow *flow, const struct result *result)

@@ -233,10 +233,8 @@ enum edge_verdict edge_crdt_delete(struct edge_call *call)
     if (!edge_kv_target(call) || !edge_kv_context(call))
         return VERDICT_FAULT;
     call->op->kv.is_multi_row = true; /* what is in a set or map goes first */
-    if (!edge_query_get(call, "type", &name)) {
-        edge_protect_locks(call->op);
+    if (!edge_query_get(call, "type", &name))
         return VERDICT_OP;
-    }
     if (edge_type_find(name) == TYPE_COUNT)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "unknown type name");
     if (call->op->kv.context.size)

@@ -142,6 +142,8 @@ static json_t *job_json(const struct result_job *job)
         edge_json_put(object, "partitions",
                       EDGE_JSON({"done", json_integer(job->parts_done)},
                                 {"total", json_integer(job->parts_total)}));
+    if (job->kind == JOB_DELETE)
+        edge_json_put(object, "skipped", edge_json_number(job->skipped));
     if (counts_keys && job->rollback)
         edge_rollback_describe(object, job->rollback);
     return object;

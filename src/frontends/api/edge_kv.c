@@ -184,7 +184,6 @@ enum edge_verdict edge_kv_delete(struct edge_call *call)
     edge_since_parse(call);
     if (!edge_kv_target(call) || !edge_kv_context(call) || !edge_fence_parse(call))
         return VERDICT_FAULT;
-    edge_protect_locks(call->op);
     return VERDICT_OP;
 }
 

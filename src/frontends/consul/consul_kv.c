@@ -228,8 +228,6 @@ static enum edge_verdict kv_write(struct edge_call *call, struct consul_ask *ask
         write->condition = CONDITION_EXCLUSIVE;
     if (ask->has_cas && ask->cas == 0)
         write->condition |= CONDITION_ABSENT;
-    if (!ask->has_cas && write->kind == OP_DELETE)
-        edge_protect_locks(write);
     if (!is_strong && ask->cas == 0) {
         *call->op = *write;
         return VERDICT_OP;

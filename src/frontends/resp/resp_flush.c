@@ -10,7 +10,7 @@
  * the history shows one time. Their clients continue during an ERASE (node_flush.c). ERASE also
  * replaces TXN for ASYNC, for a bucket with chunks or settings, for large values, and after a
  * transaction was refused. Without the lock, TXN runs without a record in the last two cases
- * (txn.h). Keys that are written after the reply stay. */
+ * (txn.h). Held locks stay, and so do keys that are written after the reply. */
 #include <stdlib.h>
 
 #include "files.h"
@@ -162,6 +162,7 @@ static void flush_page_ask(struct resp_call *call)
     call->op->awaits_job = call->op->kind != OP_LIST;
     if (call->op->kind == OP_DELETE) {
         call->op->key = flush_name(call, work->size);
+        call->op->kv.bulk = BULK_YES;
         return;
     }
     call->op->list.limit = FLUSH_PAGE;
@@ -271,6 +272,8 @@ static enum resp_verdict flush_hear(struct resp_call *call, struct resp_flush *f
         call->slot->base.text.size = call->slot->resp.size = 0;
         return RESP_OP;
     }
+    if (flush->phase == FLUSH_PAGES && result->status == STATUS_PRECONDITION)
+        return flush_page_hear(call, result); /* the key is a held lock */
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
     if (flush->phase == FLUSH_SYNC) {

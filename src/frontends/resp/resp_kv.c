@@ -277,7 +277,6 @@ RESP_BUILD(resp_del)
     call->op->kind = OP_DELETE;
     call->op->awaits_job = true; /* a large set may outlive the request: its end is what counts */
     call->op->kv.returns_value = !edge_is_strong(call->conn->edge, call->op->ns);
-    edge_protect_locks(call->op);
     return resp_key(call, call->part[0]) ? RESP_OP : RESP_FAULT;
 }
 

@@ -5,7 +5,7 @@
 #include "restore/node_rollback.h"
 #include "collections/node_collections.h"
 
-#define JOB_SIZE 47u              /* bytes of one job in JOBS */
+#define JOB_SIZE 50u              /* bytes of one job in JOBS */
 #define JOBS_WAIT_US INSTANT_S(1) /* for the answers of others */
 
 static void job_write(const struct node *node, const struct result_job *job, struct writer *out)
@@ -19,7 +19,7 @@ static void job_write(const struct node *node, const struct result_job *job, str
     write_u32(out, job->parts_done);
     write_u32(out, job->parts_total);
     write_u32(out, job->since_s);
-    write_u8(out, 0);
+    write_u32(out, job->skipped);
 }
 
 /* Cancels this peer's change of a replication factor, and reports that job one last time. */
@@ -157,7 +157,7 @@ static void jobs_read(struct node *node, uint64_t peer, struct reader *all, stru
         job->parts_done = read_u32(&in);
         job->parts_total = read_u32(&in);
         job->since_s = read_u32(&in);
-        (void)read_u8(&in);
+        job->skipped = read_u32(&in);
         if (job->kind == JOB_DELETE)
             job->about = about;
     }

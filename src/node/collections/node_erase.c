@@ -106,6 +106,7 @@ bool node_erase_job(struct node *node, struct result_job *job)
                                         : erase->is_paused ? JOB_PAUSED
                                                            : JOB_RUNNING,
                                .done = erase->done,
+                               .skipped = erase->skipped,
                                .rate = took >= 1000 ? erase->done * 1000u / (took / 1000u) : 0,
                                .since_s = (uint32_t)(took / 1000000u),
                                .about = slice_of(erase->about, erase->about_size)};
@@ -244,6 +245,7 @@ bool node_erase_step(struct node *node, struct node_group *group)
         return false;
     if (group->is_asked) {
         erase_next(node, &in, &op);
+        op.kv.bulk = group->parent->op.erase.ends_locks ? BULK_WITH_LOCKS : BULK_YES;
         op.kv.only_type = group->parent->op.erase.only_type;
         op.kv.returns_value = group->parent->op.erase.returns_value;
         op.kv.has_removed = op.kv.returns_value && group->parent->op.erase.has_removed;
@@ -300,7 +302,7 @@ static void erase_turn(struct node_group *group, bool is_good)
                             group->names.size - group->at - 2);
     }
     buffer_clear(&group->names, 0);
-    group->name_at = 0;
+    group->name_at = group->hidden_count = 0;
     group->is_asked = false;
     group->sum = (struct node_outcome){.is_repeat = !is_good};
 }
@@ -321,6 +323,7 @@ bool node_erase_rests(struct node *node, struct node_group *group)
     if (is_good || erase->done != group->oks)
         erase->moved = node->now;
     erase->done = group->oks;
+    erase->skipped += is_good ? group->hidden_count : 0;
     if (erase->is_cancelled) {
         erase_end(node, group, JOB_CANCELLED);
     } else if (is_good && group->is_last && !erase->is_repeated) {
@@ -331,6 +334,7 @@ bool node_erase_rests(struct node *node, struct node_group *group)
         erase_turn(group, is_good);
         if (is_good && group->is_last) {
             erase->is_repeated = false;
+            erase->skipped = 0;
             group->after.size = 0;
         }
         heap_set(&node->timers, &parent->timer.in_timers, erase->is_paused ? INSTANT_NEVER : next);

@@ -21,6 +21,7 @@ struct node_erase {
     instant began, ended;      /* began 0: there was none */
     instant moved;             /* when something was last deleted or listed */
     uint64_t done;             /* keys */
+    uint32_t skipped;          /* held locks that it has left in place */
     bool is_cancelled;         /* it ends with what is in work */
     bool is_paused;            /* nothing new is begun */
     bool is_repeated;          /* it was requested again, so it must start over at the end */

@@ -155,6 +155,11 @@ static void group_sum(struct node *node, struct node_group *group, const struct 
     struct node_outcome *sum = &group->sum;
 
     sum->is_repeat |= outcome->is_repeat;
+    if (group->stage == GROUP_ERASE && group->parent->op.key.size == 0 &&
+        outcome->status == STATUS_PRECONDITION) {
+        group->hidden_count += op->kv.context.size == 0; /* otherwise the key has been rewritten */
+        return;
+    }
     if (outcome->status == STATUS_OK) {
         /* The sequencer of the root decides whether the delete counts the key. */
         if (op->kind == OP_DELETE && op->kv.returns_value &&

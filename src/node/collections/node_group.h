@@ -20,29 +20,30 @@ struct node_group {
     struct node_task *parent; /* NULL: free */
     uint32_t number;          /* tells it from the one that was here before */
     enum node_group_stage stage;
-    bool is_running;       /* node_group_run is on the stack */
-    bool is_asked;         /* HEAD, FIELDS: the read has started. ERASE: the listing has */
-    bool is_last;          /* no page follows */
-    bool is_last_row;      /* the rest of the page is behind the prefix */
-    bool is_full;          /* PAGE: of bytes */
-    bool is_begun;         /* PAGE: the first rows below the prefix were asked for */
-    bool is_page_checked;  /* PAGE: no other type hides the row that follows it */
-    bool is_checking;      /* OP_DELETE: the sweep only looks for an element that has survived */
-    bool is_root_sent;     /* OP_DELETE: the child that deletes the root has started */
-    bool is_root_gone;     /* and that child has succeeded */
-    uint32_t open, oks;    /* children out; that ended well */
-    size_t at, name_at;    /* next in the parent's list; in `names` */
-    struct slice prefix;   /* in the parent's memory: paths begin so */
-    struct buffer names;   /* SWEEP: (length u16 | row name) to remove */
-    struct buffer after;   /* row name behind which the next page begins */
-    struct buffer rows;    /* PAGE: gathered */
-    uint32_t row_count;    /* in it */
-    uint32_t hidden_count; /* PAGE: rows in it that another type hides. VALUES: deleted keys */
-    size_t last_row_at;    /* PAGE: the offset of its last row */
-    uint32_t seen;         /* PAGE: rows that were read, with those that are gone */
-    struct blob *hiding;   /* FIELDS: the path and type of a row that hides another */
-    struct blob *head;     /* HEAD: the head's object; else a head that refused */
-    struct blob *token;    /* HEAD: the session token after the read of the head */
+    bool is_running;      /* node_group_run is on the stack */
+    bool is_asked;        /* HEAD, FIELDS: the read has started. ERASE: the listing has */
+    bool is_last;         /* no page follows */
+    bool is_last_row;     /* the rest of the page is behind the prefix */
+    bool is_full;         /* PAGE: of bytes */
+    bool is_begun;        /* PAGE: the first rows below the prefix were asked for */
+    bool is_page_checked; /* PAGE: no other type hides the row that follows it */
+    bool is_checking;     /* OP_DELETE: the sweep only looks for an element that has survived */
+    bool is_root_sent;    /* OP_DELETE: the child that deletes the root has started */
+    bool is_root_gone;    /* and that child has succeeded */
+    uint32_t open, oks;   /* children out; that ended well */
+    size_t at, name_at;   /* next in the parent's list; in `names` */
+    struct slice prefix;  /* in the parent's memory: paths begin so */
+    struct buffer names;  /* SWEEP: (length u16 | row name) to remove */
+    struct buffer after;  /* row name behind which the next page begins */
+    struct buffer rows;   /* PAGE: gathered */
+    uint32_t row_count;   /* in it */
+    /* PAGE: rows in it that another type hides. VALUES: deleted keys. ERASE: held locks. */
+    uint32_t hidden_count;
+    size_t last_row_at;  /* PAGE: the offset of its last row */
+    uint32_t seen;       /* PAGE: rows that were read, with those that are gone */
+    struct blob *hiding; /* FIELDS: the path and type of a row that hides another */
+    struct blob *head;   /* HEAD: the head's object; else a head that refused */
+    struct blob *token;  /* HEAD: the session token after the read of the head */
     struct node_outcome sum;
 };
 struct node_groups {

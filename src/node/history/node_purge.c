@@ -95,7 +95,6 @@ static void purge_row(struct node *node, struct node_task *task)
     op.kv.ttl_ms = CRDT_EXPIRES_MAX;
     if (op.kind == OP_DELETE) {
         op.consistency = CONSISTENCY_ALL;
-        op.condition = CONDITION_NONE_MATCH; /* not a lock that is held */
         op.kv.is_emptied = true;
         op.kv.expires_ms = CRDT_PURGED;
     }

@@ -59,7 +59,7 @@ bool node_away_send(struct node *node, struct node_task *task, uint64_t to, inst
                .type = node_op_type_byte(op),
                .shows = op->kv.returns_value || op->kv.is_verify,
                .has_removed = op->kv.has_removed,
-               .retime = (uint8_t)op->kv.retime,
+               .retime = op->kind == OP_DELETE ? (uint8_t)op->kv.bulk : (uint8_t)op->kv.retime,
                .context = op->kv.context,
                .meta = op->kv.meta,
                .body = op->kv.body,

@@ -4,6 +4,7 @@
 #include "node_request_impl.h"
 #include "gc/node_gc.h"
 #include "quota/node_quota.h"
+#include "table.h"
 
 /* Returns a causal context that covers only `dot`. */
 static const struct crdt_context *coord_context_of(struct node *node, struct dot dot)
@@ -162,6 +163,13 @@ static enum status coord_evict(const struct node *node, struct node_task *task,
     return crdt_object_evict(object, &task->coord.dot) ? STATUS_OK : STATUS_PRECONDITION;
 }
 
+/* Returns whether a request would delete a lock that a client holds. */
+static bool coord_ends_lock(const struct op *op, const struct crdt_object *seen)
+{
+    return op->kind == OP_DELETE && op->kv.bulk != BULK_WITH_LOCKS &&
+           crdt_object_types(seen) == 1u << CRDT_TABLE && table_is_lock(seen->values[0].body);
+}
+
 enum status node_coord_apply(struct node *node, struct node_task *task, struct crdt_object *object)
 {
     const struct op *op = &task->op;
@@ -197,7 +205,7 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         return STATUS_MISSING;
     if (!node_update_defers_condition(task) && !node_condition_holds(op, seen))
         return STATUS_PRECONDITION;
-    if (op->kv.evicts && !node_evict_permits(node, op, object))
+    if (coord_ends_lock(op, seen) || (op->kv.evicts && !node_evict_permits(node, op, object)))
         return STATUS_PRECONDITION;
     if (op->kv.evicts && op->kv.once.stamp == 0 && crdt_object_is_plain(object))
         return coord_evict(node, task, object);

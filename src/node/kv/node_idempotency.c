@@ -51,8 +51,7 @@ struct idempotency_view {
 static bool idempotency_is_repeatable(const struct node_task *task)
 {
     return node_update_is_repeatable(&task->op) &&
-           (task->op.condition == 0 || node_op_only_spares_locks(&task->op) ||
-            node_ballot_is_needed(&task->op));
+           (task->op.condition == 0 || node_ballot_is_needed(&task->op));
 }
 
 /* Returns whether the reply to a write contains the new value of a CRDT. */

@@ -50,8 +50,8 @@ bool node_away_hedge(struct node *node, struct node_task *task);
 /* Returns whether an operation is a conditional write that needs a Paxos round of its own. */
 static inline bool node_ballot_is_needed(const struct op *op)
 {
-    return op->condition != 0 && node_op_is_eventual_write(op) && !node_op_only_spares_locks(op) &&
-           !op->kv.retime && !op->kv.evicts && !op->kv.is_emptied && !op->kv.only_type;
+    return op->condition != 0 && node_op_is_eventual_write(op) && !op->kv.retime &&
+           !op->kv.evicts && !op->kv.is_emptied && !op->kv.only_type;
 }
 /* Queues the task for its key. Returns true if it is not first: it begins again later, or failed.
  */

@@ -65,8 +65,10 @@ void node_task_asked(struct node *node, uint64_t peer, const struct frame *frame
     const struct message_op *asked = &message->op;
     struct op op = {.kind = (enum op_kind)asked->kind,
                     .kv.returns_value = asked->shows,
+                    .kv.bulk = asked->kind == OP_DELETE ? (enum op_bulk)asked->retime : BULK_NO,
                     .kv.has_removed = asked->has_removed,
-                    .kv.retime = (enum op_retime)asked->retime,
+                    .kv.retime =
+                        asked->kind == OP_DELETE ? RETIME_NO : (enum op_retime)asked->retime,
                     .kv.is_verify = asked->kind == OP_LOOKUP && asked->shows,
                     .consistency = (enum consistency)asked->consistency,
                     .sloppy = asked->sloppy,

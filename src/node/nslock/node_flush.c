@@ -211,7 +211,8 @@ static void flush_deleted(struct node *node, struct nslock_flush *flush, const s
     struct hash16 hash;
     struct slice digest = node_flush_digest(node, op->ns, op->key, &hash);
 
-    if (outcome->status == STATUS_OK) {
+    /* PRECONDITION: the key is a held lock, which stays. */
+    if (outcome->status == STATUS_OK || outcome->status == STATUS_PRECONDITION) {
         (void)map_remove(&flush->deleting, digest);
         if (map_get(&flush->wanted, digest))
             flush_announce(flush, digest);
@@ -287,7 +288,7 @@ static void flush_delete_next(struct node *node, struct nslock_holder *holder,
 {
     struct nslock_flush *flush = holder->flush;
     struct reader in = reader_over(buffer_slice(&queue->keys));
-    struct op op = {.kind = OP_DELETE, .kv.time = holder->time};
+    struct op op = {.kind = OP_DELETE, .kv.time = holder->time, .kv.bulk = BULK_YES};
     bool is_urgent = queue == &flush->urgent;
     struct node_task *child;
     struct hash16 hash;

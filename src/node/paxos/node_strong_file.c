@@ -6,11 +6,10 @@
 #define RECORD_TIMEOUT_US INSTANT_S(60)
 #define RECORD_AGAIN_US INSTANT_S(1) /* until a delete that still waits writes its record again */
 
-/* Only flushes and deletions by prefix send no condition (see edge_protect_locks). */
+/* A job names a version only if that is no manifest (node_erase.c). */
 static bool file_is_bulk_delete(const struct op *op)
 {
-    return op->kind == OP_DELETE && op->condition == 0 && op->kv.context.size == 0 &&
-           op->kv.only_type == 0 && op->kv.fence.stamp == 0 && !node_op_is_purge(op);
+    return op->kv.bulk != BULK_NO && op->kv.context.size == 0;
 }
 
 bool node_strong_file_admits(const struct op *op, const struct crdt_object *object)

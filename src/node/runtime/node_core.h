@@ -300,8 +300,6 @@ bool node_op_is_of_log(const struct op *op);
 /* Returns whether an operation on a strong key needs every replica. Edits and purges need only a
  * majority, even at consistency=all. */
 bool node_op_needs_all(const struct op *op);
-/* Returns whether a request is a delete whose only condition is that of edge_protect_locks. */
-bool node_op_only_spares_locks(const struct op *op);
 /* Checks a request's conditions against what is there. */
 bool node_condition_holds(const struct op *op, const struct crdt_object *object);
 /* When the value of a PUT will expire, 0 for never. Asked once, by the coordinator: had every owner

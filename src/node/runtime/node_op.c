@@ -1,7 +1,6 @@
 /* node_op.c: what an operation says of itself: its bytes, its name, whether it writes, until when
  * its value lives, and whether an object meets its conditions. */
 #include "node_core_impl.h"
-#include "table.h"
 
 #define SLICE_AT(field) offsetof(struct op, field)
 #define KV_SLICES {SLICE_AT(kv.context), SLICE_AT(kv.meta), SLICE_AT(kv.body)}
@@ -122,11 +121,6 @@ bool node_op_is_eventual_write(const struct op *op)
     return node_op_is_write(op) && op->kv.once.stamp == 0;
 }
 
-bool node_op_only_spares_locks(const struct op *op)
-{
-    return op->kind == OP_DELETE && op->condition == CONDITION_NONE_MATCH && op->etag_count == 0;
-}
-
 bool node_condition_holds(const struct op *op, const struct crdt_object *object)
 {
     uint16_t index;
@@ -140,9 +134,6 @@ bool node_condition_holds(const struct op *op, const struct crdt_object *object)
         etag = crdt_etag(object->values[index].actor, object->values[index].stamp);
     for (uint8_t i = 0; i < op->etag_count; i++)
         is_named |= is_there && op->etags[i] == etag;
-    if (node_op_only_spares_locks(op))
-        return !is_there || object->values[index].kind != CRDT_TABLE ||
-               !table_is_lock(object->values[index].body);
     if ((op->condition & CONDITION_EXISTS) && !is_there)
         return false;
     if ((op->condition & CONDITION_ABSENT) && is_there)

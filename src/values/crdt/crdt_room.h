@@ -21,9 +21,6 @@ uint64_t crdt_entry_top(const struct crdt_object *object, const struct crdt_entr
 /* crdt_entry_is_canonical tells whether an entry is one that merge would leave as it is. */
 bool crdt_entry_is_canonical(const struct crdt_object *object, const struct crdt_entry *entry);
 
-/* crdt_context_covers returns whether a context covers a value's dot; NULL covers everything. */
-bool crdt_context_covers(const struct crdt_context *context, const struct crdt_value *value);
-
 /* crdt_value_is_older orders siblings by date (crdt_copy.c), stamp and actor. */
 bool crdt_value_is_older(const struct crdt_value *a, const struct crdt_value *b);
 /* crdt_copy_is_replaced returns whether a value of `merged` is a copy, and `side`, one of the two

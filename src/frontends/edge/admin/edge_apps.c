@@ -480,10 +480,11 @@ static bool remove_erase(struct flow *flow, const struct result *result)
     struct app_flow *app = (struct app_flow *)flow;
 
     app->erases++;
-    return result->status == STATUS_OK &&
-           app_next(
-               app, remove_erased,
-               &(struct op){.kind = OP_ERASE, .ns = label_slice(&app->ns), .awaits_job = true});
+    return result->status == STATUS_OK && app_next(app, remove_erased,
+                                                   &(struct op){.kind = OP_ERASE,
+                                                                .ns = label_slice(&app->ns),
+                                                                .erase.ends_locks = true,
+                                                                .awaits_job = true});
 }
 
 /* Begins with the next namespace by discarding its history. */

@@ -119,10 +119,3 @@ bool edge_lease_is_valid(const struct edge *edge, const struct edge_lease *lease
     return edge->wall_ms - lease->read_ms < LEASE_MS &&
            lease->version == tokens_version(edge->config.tokens);
 }
-
-void edge_protect_locks(struct op *op)
-{
-    if (op->condition == 0 && op->kv.context.size == 0 && op->kv.only_type == 0 &&
-        op->kv.fence.stamp == 0)
-        op->condition = CONDITION_NONE_MATCH;
-}

@@ -268,8 +268,6 @@ struct edge_lease {
 };
 struct edge_lease edge_lease_begin(const struct edge *edge);
 bool edge_lease_is_valid(const struct edge *edge, const struct edge_lease *lease);
-/* edge_protect_locks makes an unconditional delete skip a key that is a held lock. */
-void edge_protect_locks(struct op *op);
 
 /* --- edge_audit.c: the audit log. A connection has at most one audited request in flight. */
 enum audit_outcome { AUDIT_OK, AUDIT_FAILED, AUDIT_UNKNOWN };

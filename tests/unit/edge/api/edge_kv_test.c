@@ -29,7 +29,7 @@ TEST(test_nothing_stays_from_the_request_before)
     assert_true(client_ask(&client, "DELETE /v1/kv/app/a", ""));
     assert_int_equal(client.op.kind, OP_DELETE);
     assert_int_equal(client.op.timeout_ms, 0);
-    assert_int_equal(client.op.condition, CONDITION_NONE_MATCH); /* of its own: it spares locks */
+    assert_int_equal(client.op.condition, 0);
     assert_int_equal(client.op.kv.context.size, 0);
     assert_int_equal(client.op.kv.meta.size, 0);
     client_close(&client);

@@ -23,15 +23,14 @@ TEST(test_conditions)
     condition("If-None-Match: W/\"AAAAAAAAACo\", \"AAAAAAAAACs\"\r\n", CONDITION_NONE_MATCH, 2);
 }
 
-/* Who names no version, by a condition or a context, spares locks. */
-TEST(test_a_blind_delete_spares_locks)
+TEST(test_no_delete_of_one_key_may_end_a_lock)
 {
     static const struct {
         const char *line, *field;
         uint8_t bits;
     } rows[] = {
-        {"DELETE /v1/kv/a/b", "", CONDITION_NONE_MATCH},
-        {"DELETE /v1/crdt/a/b", "", CONDITION_NONE_MATCH},
+        {"DELETE /v1/kv/a/b", "", 0},
+        {"DELETE /v1/crdt/a/b", "", 0},
         {"DELETE /v1/kv/a/b?type=set", "", 0},
         {"DELETE /v1/kv/a/b", "If-Match: *\r\n", CONDITION_EXISTS},
         {"DELETE /v1/kv/a/b", "Gossamer-Context: AAAA\r\n", 0},
@@ -45,6 +44,7 @@ TEST(test_a_blind_delete_spares_locks)
         assert_true(client_ask(&client, rows[i].line, rows[i].field));
         assert_int_equal(client.op.condition, rows[i].bits);
         assert_int_equal(client.op.etag_count, 0);
+        assert_int_equal(client.op.kv.bulk, BULK_NO);
         client_close(&client);
     }
 }

@@ -8,6 +8,7 @@ TEST(test_flushdb_deletes_page_by_page)
     struct result page = {
         .kind = OP_LIST, .list.item_count = 2, .list.items = items, .list.is_truncated = true};
     const struct result deleted = {.kind = OP_DELETE, .total = 3};
+    const struct result held = {.kind = OP_DELETE, .status = STATUS_PRECONDITION};
     const struct result busy = {.kind = OP_ERASE, .status = STATUS_CONFLICT};
     struct client client;
 
@@ -25,7 +26,8 @@ TEST(test_flushdb_deletes_page_by_page)
         assert_true(redis_reply(&client, &page));
         assert_int_equal(client.op.kind, OP_DELETE);
         assert_slice(client.op.key, "a");
-        assert_true(redis_reply(&client, &deleted));
+        assert_int_equal(client.op.kv.bulk, BULK_YES);
+        assert_true(redis_reply(&client, i ? &held : &deleted));
         assert_slice(client.op.key, "bb");
         page.list.is_truncated = false;
         assert_int_equal(redis_reply(&client, &deleted), i == 0);

@@ -7,7 +7,6 @@ static struct op keyed(enum op_kind kind)
 
     op.idempotency = slice_text("key-1");
     op.timeout_ms = 1000;
-    op.condition = kind == OP_DELETE ? CONDITION_NONE_MATCH : 0; /* as edge_protect_locks sets it */
     return op;
 }
 

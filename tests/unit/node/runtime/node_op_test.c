@@ -1,7 +1,6 @@
 /* node_op_test.c: what an operation says of itself. */
 #include "net.h"
 #include "room.h"
-#include "table.h"
 
 #define ACTOR 7u
 #define STAMP 1234u
@@ -39,42 +38,6 @@ TEST(test_conditions)
     assert_false(holds(CONDITION_MATCH, same, deleted));
     assert_true(holds(CONDITION_NONE_MATCH, other, value));
     assert_false(holds(CONDITION_NONE_MATCH, same, value));
-}
-
-/* The table of a lock: one entry, which has the name and the lease of the request that made it. */
-static struct slice lock_of(uint8_t room[512])
-{
-    SCRATCH struct table table;
-    struct writer out = writer_over(room, 512);
-
-    (void)table_read(SLICE_NONE, &table);
-    table.entries[0] = (struct table_entry){.created = 5, .changed = 5, .lease = 5, .version = 1};
-    table.entries[0].name = table_sequential_name(5, table.sequential_name);
-    table.entry_count = 1;
-    table_write(&table, &out);
-    return writer_done(&out);
-}
-
-TEST(test_a_lock_is_deleted_by_who_names_a_version)
-{
-    struct crdt_object *object = calloc(1, sizeof(*object));
-    struct op op = {.kind = OP_DELETE, .condition = CONDITION_NONE_MATCH};
-    uint8_t room[512];
-
-    assert_non_null(object);
-    assert_true(node_condition_holds(&op, object));
-    object->value_count = 1;
-    object->values[0] = (struct crdt_value){
-        .actor = ACTOR, .stamp = STAMP, .kind = CRDT_TABLE, .body = lock_of(room)};
-    assert_false(node_condition_holds(&op, object));
-    op.condition = CONDITION_EXISTS;
-    assert_true(node_condition_holds(&op, object));
-    op.condition = CONDITION_NONE_MATCH;
-    object->values[0].body = SLICE_NONE; /* an empty table */
-    assert_true(node_condition_holds(&op, object));
-    object->values[0].kind = CRDT_VALUE;
-    assert_true(node_condition_holds(&op, object));
-    free(object);
 }
 
 TEST(test_only_changes_of_keys_are_writes)
