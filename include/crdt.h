@@ -276,6 +276,9 @@ bool crdt_object_is_plain(const struct crdt_object *object);
  * concurrent later write or copy (crdt_evict.c). `dot->actor` must write nothing but the evictions
  * of this key; `dot->stamp` is set. False: no such tombstone can be made, and nothing changes. */
 bool crdt_object_evict(struct crdt_object *object, struct dot *dot) MUST_USE;
+/* crdt_object_backdate replaces all values of a plain object by such a tombstone, with the given
+ * dot. It changes nothing if no such tombstone can be made. */
+void crdt_object_backdate(struct crdt_object *object, struct dot dot);
 /* crdt_copy_mark writes the start of the metadata for a copy that `actor` makes of `source`, a
  * value of `object`. The copy replaces all values, or only `source`. crdt_copy_meta returns a
  * value's metadata without such a mark. */

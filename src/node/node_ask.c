@@ -147,10 +147,8 @@ static void ask_erase(struct node *node, const struct op *op, ticket asker)
 {
     if (op->lock)
         node_nslock_ask(node, op, asker);
-    else if (op->awaits_job)
-        node_erase_waited(node, op, asker);
     else
-        node_erase_begin(node, op, ask_reply(node, op, asker));
+        node_erase_begin(node, op, asker);
 }
 
 static void ask_space(struct node *node, const struct op *op, ticket asker)

@@ -197,6 +197,8 @@ static void front_start(struct sim *sim)
         front_add_clients(front, &FRONT_DROP, 3);
     if (sim->seed % 8 == 4 && front->client_count + 4 <= FRONT_CLIENTS_MAX)
         front_add_clients(front, &FRONT_TREE, 4);
+    if (sim->seed % 8 == 6 && front->client_count < FRONT_CLIENTS_MAX)
+        front_add_clients(front, &FRONT_ERASE, 1);
     if (sim->seed % 8 == 1)
         front_add_clients(front, &FRONT_PIPELINE, 4);
     front_make_strong(front);

@@ -10,7 +10,7 @@
  *   sim_dialog        the profile `dialogs` (sim_dialog.h)
  *   sim_edge_trips    the profile `trips`, which uses the same connections
  *   sim_edge_append, _cas, _queue, _bank, _mset, _drop, _watch, _lock, _whole, _notify, _order
- *   sim_edge_counter, _pubsub, _expiry, _query, _tracking, _move
+ *   sim_edge_counter, _pubsub, _expiry, _query, _tracking, _move, _erase
  *                     the workloads */
 #ifndef GOSSAMER_SIM_EDGE_H
 #define GOSSAMER_SIM_EDGE_H
@@ -131,7 +131,7 @@ struct front {
 extern const struct front_workload FRONT_APPEND, FRONT_TXN, FRONT_CONSUL_CAS, FRONT_ETCD_CAS,
     FRONT_QUEUE, FRONT_BANK, FRONT_MSET, FRONT_DROP, FRONT_WATCH, FRONT_LOCK, FRONT_KEYS,
     FRONT_FLUSH, FRONT_PIPELINE, FRONT_COUNTER, FRONT_TREE, FRONT_PUBSUB, FRONT_EXPIRY,
-    FRONT_NOTIFY, FRONT_ORDER, FRONT_QUERY, FRONT_TRACKING, FRONT_MOVE;
+    FRONT_NOTIFY, FRONT_ORDER, FRONT_QUERY, FRONT_TRACKING, FRONT_MOVE, FRONT_ERASE;
 
 /* --- sim_edge.c */
 /* Makes the namespaces of the run strong, and waits until all peers know it. */

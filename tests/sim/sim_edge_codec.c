@@ -241,6 +241,9 @@ static enum front_outcome codec_http_outcome(struct front_client *client,
         return FRONT_DONE;
     if (client->front->files && status == 416)
         return FRONT_DONE;
+    if ((client->workload == &FRONT_LOCK || client->workload == &FRONT_ERASE) && status == 409 &&
+        strstr(reply->body, "running a bulk deletion")) /* these clients compete for a peer's job */
+        return FRONT_DONE;
     if (client->front->files && status == 409 && strstr(reply->body, "running a bulk deletion"))
         return FRONT_REFUSED;
     if (client->front->files_config && codec_is_files_error(reply))

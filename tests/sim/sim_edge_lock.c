@@ -1,5 +1,6 @@
 /* sim_edge_lock.c: HTTP clients that compete for one lock of /v1/locks. A holder renews the lock,
  * writes under its fencing token, and releases it. Sometimes it stalls until the lock has expired.
+ * The other clients also try to delete the lock's key.
  *
  *   F10  two clients never hold the lock at the same time, and the tokens of its holders increase
  *   F11  a write with a token is refused once a greater token has been granted
@@ -93,13 +94,23 @@ static void lock_on_write(struct front_client *client, uint32_t is_outdated,
                  lock_holder_of(client)->token);
 }
 
+/* The reply does not matter: F10 fails if the deletion has ended the lock. */
+static void lock_on_delete(struct front_client *client, uint32_t tag,
+                           const struct front_reply *reply)
+{
+    (void)client, (void)tag, (void)reply;
+}
+
 static void lock_next(struct front_client *client)
 {
     const struct lock_state *lock = client->state;
     struct lock_holder *holder = lock_holder_of(client);
     uint64_t how = prng_below(&client->front->rng, 5);
 
-    if (client->step == LOCK_IDLE) {
+    if (client->step == LOCK_IDLE && how == 4) {
+        front_http(client, FRONT_ON(lock_on_delete, 0), "", "DELETE /v1/kv/" FRONT_NS "%s",
+                   client->rank % 2 ? "/mutex\r\nIf-Match: *" : "?prefix=mutex&confirm=" FRONT_NS);
+    } else if (client->step == LOCK_IDLE) {
         holder->until = 0;
         front_http(client, FRONT_ON(lock_on_acquire, 0), "client",
                    "POST " LOCK_PATH "?ttl=1s&wait=%ums", how == 0 ? 0u : 800u);

@@ -233,7 +233,7 @@ void edge_erase_reply(struct edge_answer *answer, const struct result *result)
                        " keys, so keys may remain", NULL);
         edge_fault_hint(&fault, "repeat the request to continue", NULL);
         edge_answer_fault(answer, &fault, result);
-    } else if (answer->slot->is_patient && result->jobs.count > 0) { /* it has ended */
+    } else if (result->jobs.count > 0 && result->jobs.items[0].state == JOB_DONE) {
         edge_json_reply(answer, 200, result, job_json(&result->jobs.items[0]));
     } else if (result->status != STATUS_OK || result->jobs.count == 0) {
         edge_answer_refuse(answer, result);

@@ -9,8 +9,6 @@
 
 /* --- node_erase.c */
 
-/* Starts a deletion by prefix, and describes the job in `result`. */
-void node_erase_begin(struct node *node, const struct op *op, struct result *result);
 /* Describes the most recent deletion. False: there was none. */
 bool node_erase_job(struct node *node, struct result_job *job);
 /* Cancels the running deletion. */
@@ -20,8 +18,9 @@ void node_erase_pause(struct node *node, bool is_paused);
 
 /* --- node_erase_wait.c */
 
-/* Starts a deletion, and replies when it has finished or if another one is running. */
-void node_erase_waited(struct node *node, const struct op *op, ticket asker);
+/* Starts a deletion by prefix. It replies once later writes are safe from the job, or with
+ * op->awaits_job when the job has finished. CONFLICT: another job is running. */
+void node_erase_begin(struct node *node, const struct op *op, ticket asker);
 
 /* --- node_fields.c */
 

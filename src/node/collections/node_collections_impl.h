@@ -5,6 +5,8 @@
 #include "node_collections.h"
 #include "rows.h"
 
+#define ERASE_KEY_US INSTANT_S(60) /* for one key of a job; a large set takes several tries */
+
 /* One entry in the list of an update. */
 struct node_change {
     struct slice path, arg;
@@ -12,8 +14,7 @@ struct node_change {
 };
 
 /* node_erase.c */
-/* node_erase_start begins a deletion. With op->wait_ms its client hears of the end, else the caller
- * tells it. */
+/* Starts a job. `asker` gets the reply that node_erase_begin describes; 0: no client waits. */
 enum status node_erase_start(struct node *node, const struct op *op, ticket asker);
 void node_erase_listed(struct node_group *group, const struct quorum_output *done);
 /* Returns whether a DELETE should start no more children, and continue as a job. */
@@ -21,6 +22,19 @@ bool node_erase_is_due(const struct node *node, const struct node_group *group);
 bool node_erase_takes_over(struct node *node, struct node_group *group);
 bool node_erase_step(struct node *node, struct node_group *group);
 bool node_erase_rests(struct node *node, struct node_group *group);
+
+/* node_erase_observe.c */
+/* Prepares a DELETE that has run out of time to sweep its collection again, to observe the rest. */
+void node_observe_begin(struct node *node, struct node_group *group);
+/* Postpones the deadline of such a sweep, which has made progress. */
+void node_observe_extend(struct node *node, struct node_group *group);
+/* Adds the live values of a row to the context. False: the row must be removed at once. */
+bool node_observe_row(struct node *node, struct node_group *group,
+                      const struct crdt_object *object);
+/* Adds the root, which comes last. The context becomes empty if it cannot cover the root. */
+void node_observe_root(struct node *node, struct node_group *group, struct slice object);
+/* Returns the encoded context, which lasts for the current event. */
+struct slice node_observe_context(struct node *node, const struct node_group *group);
 
 /* node_values.c */
 void node_values_listed(struct node_group *group, const struct quorum_output *done);
@@ -41,7 +55,7 @@ bool node_collect_show(struct node *node, struct node_group *group);
 /* node_erase_wait.c */
 /* node_erase_tell tells who waits for a deletion how it ended, if somebody does. */
 void node_erase_tell(struct node *node, const struct node_group *group, enum job_state state);
-/* node_erase_goes_on answers a DELETE that outlives its request. */
+/* node_erase_goes_on replies that a deletion continues as a job. */
 void node_erase_goes_on(struct node *node, const struct node_task *task, bool is_later);
 /* node_erase_later notes a deletion for when the present one has ended. False: too many wait. */
 bool node_erase_later(struct node *node, const struct op *op, ticket asker);

@@ -24,7 +24,9 @@ struct node_erase {
     uint32_t skipped;          /* held locks that it has left in place */
     bool is_cancelled;         /* it ends with what is in work */
     bool is_paused;            /* nothing new is begun */
-    bool is_repeated;          /* it was requested again, so it must start over at the end */
+    bool is_repeated;          /* it was requested again, so it must start over */
+    bool is_planned;           /* the listing is complete, and the group's `rows` hold the plan */
+    size_t plan_at;            /* the offset in the plan at which the present page begins */
     char about[JOB_ABOUT_MAX]; /* namespace/prefix, as much as there is room for */
     uint8_t about_size;
 };

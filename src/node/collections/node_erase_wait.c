@@ -5,12 +5,10 @@
  *   delete while another deletion runs          client was told that it goes on */
 #include "node_collections_impl.h"
 
-void node_erase_waited(struct node *node, const struct op *op, ticket asker)
+void node_erase_begin(struct node *node, const struct op *op, ticket asker)
 {
-    struct node_outcome outcome = {.status = STATUS_CONFLICT};
+    struct node_outcome outcome = {.status = node_erase_start(node, op, asker)};
 
-    if (!node->state.erase->task)
-        outcome.status = node_erase_start(node, op, asker);
     if (outcome.status != STATUS_OK)
         (void)node_reply_client(node, op, asker, &outcome);
 }

@@ -43,7 +43,7 @@ static bool group_start(struct node *node, struct node_task *parent)
     *group = (struct node_group){.number = group->number, .parent = parent};
     buffer_init(&group->names, GROUP_BYTES_MAX);
     buffer_init(&group->after, ROW_NAME_SIZE_MAX);
-    buffer_init(&group->rows, GROUP_BYTES_MAX * 4);
+    buffer_init(&group->rows, parent->op.kind == OP_ERASE ? ERASE_PLAN_MAX : GROUP_BYTES_MAX * 4);
     parent->leads = (uint8_t)(group - node->state.groups->items + 1);
     if (node_op_is_write(&parent->op) && parent->op.retry_text.size == 0)
         node_idempotency_name(node, parent);
@@ -106,7 +106,10 @@ bool node_group_child(struct node *node, struct node_group *group, const struct 
     node_task_child(child, node_group_heard, group->number,
                     (uint32_t)(group - node->state.groups->items));
     group->open++;
-    node_task_begin(node, child);
+    if (op->kind == OP_DELETE && op->kv.is_multi_row && op->kv.only_type)
+        node_group_begin(node, child); /* its coordinator would delete only the root */
+    else
+        node_task_begin(node, child);
     return true;
 }
 
@@ -149,7 +152,16 @@ static void group_route(struct node_outcome *sum, const struct node_outcome *row
     }
 }
 
-static void group_sum(struct node *node, struct node_group *group, const struct op *op,
+/* Returns whether the delete of a listed key has found something to remove. An unsettled key may be
+ * absent, and any key may have been written again. */
+static bool group_has_deleted(const struct op *op, const struct node_outcome *outcome)
+{
+    if (op->kv.context.size > 0)
+        return !outcome->is_created && outcome->total > 0;
+    return !outcome->is_created || op->kv.is_multi_row;
+}
+
+static void group_sum(struct node_group *group, const struct op *op,
                       const struct node_outcome *outcome)
 {
     struct node_outcome *sum = &group->sum;
@@ -169,8 +181,8 @@ static void group_sum(struct node *node, struct node_group *group, const struct 
                  outcome->total > 0)
             sum->is_created &= outcome->is_created;
         group->is_root_gone |= group->is_root_sent && op->kind == OP_DELETE;
-        if (group->stage != GROUP_ERASE || !outcome->is_created ||
-            !node_is_ordered(node, group->parent->op.ns)) /* an unsettled key may be absent */
+        if (group->stage != GROUP_ERASE || group->parent->op.key.size > 0 ||
+            group_has_deleted(op, outcome))
             group->oks += op->kind == OP_UPDATE ||
                           (op->kind == OP_DELETE && group->parent->op.kind != OP_UPDATE);
         if (group->stage == GROUP_FIELDS)
@@ -293,7 +305,11 @@ void node_group_heard(struct node *node, struct node_task *child,
         return;
     ensure(group->open > 0);
     group->open--;
-    group_sum(node, group, &op, outcome);
+    group_sum(group, &op, outcome);
+    if (group->is_observing)
+        node_observe_extend(node, group);
+    if (group->is_observing && op.kind == OP_GET && outcome->status == STATUS_OK)
+        node_observe_root(node, group, outcome->object);
     if (group->stage == GROUP_SWEEP && op.kind == OP_GET && outcome->status == STATUS_OK)
         group->is_last = node_record_is_done(node, outcome->object);
     if (group->stage == GROUP_FIELDS && op.kind == OP_GET && outcome->status == STATUS_OK)
@@ -307,6 +323,18 @@ void node_group_heard(struct node *node, struct node_task *child,
         group->token = blob_keep(outcome->session);
     }
     node_group_run(node, group);
+}
+
+/* A sweep that only observes reads the root, instead of deleting it. */
+static bool group_read_root(struct node *node, struct node_group *group)
+{
+    struct op op = node_group_op(group, OP_GET);
+
+    op.kv.is_fresh = true;
+    group->stage = GROUP_DONE;
+    if (!node_group_child(node, group, &op))
+        group->stage = GROUP_LAST;
+    return false;
 }
 
 /* Does one thing that is due; false: there is none. */
@@ -324,8 +352,11 @@ static bool group_step(struct node *node, struct node_group *group)
     case GROUP_SWEEP:
         return node_sweep_step(node, group);
     case GROUP_LAST:
+        if (group->is_observing)
+            return group_read_root(node, group);
         last = node_sweep_last(node, group);
         last.kv.only_type = group->parent->op.kv.only_type;
+        last.kv.bulk = group->parent->op.kv.bulk;
         last.kv.is_emptied = !last.kv.only_type;
         last.kv.has_removed = !group->sum.is_created;
         if (!node_group_child(node, group, &last))

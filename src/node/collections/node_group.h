@@ -28,6 +28,7 @@ struct node_group {
     bool is_begun;        /* PAGE: the first rows below the prefix were asked for */
     bool is_page_checked; /* PAGE: no other type hides the row that follows it */
     bool is_checking;     /* OP_DELETE: the sweep only looks for an element that has survived */
+    bool is_observing;    /* OP_DELETE: the sweep builds the context for a job */
     bool is_root_sent;    /* OP_DELETE: the child that deletes the root has started */
     bool is_root_gone;    /* and that child has succeeded */
     uint32_t open, oks;   /* children out; that ended well */
@@ -35,7 +36,7 @@ struct node_group {
     struct slice prefix;  /* in the parent's memory: paths begin so */
     struct buffer names;  /* SWEEP: (length u16 | row name) to remove */
     struct buffer after;  /* row name behind which the next page begins */
-    struct buffer rows;   /* PAGE: gathered */
+    struct buffer rows;   /* PAGE: gathered. ERASE: the plan. SWEEP: the observed vector */
     uint32_t row_count;   /* in it */
     /* PAGE: rows in it that another type hides. VALUES: deleted keys. ERASE: held locks. */
     uint32_t hidden_count;

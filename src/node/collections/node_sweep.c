@@ -68,6 +68,20 @@ static bool sweep_spares(const struct node_group *group, struct slice path)
            (path.data[path.size - 1] == CRDT_COUNTER || path.data[path.size - 1] == CRDT_REGISTER);
 }
 
+/* Returns whether a job leaves a live row alone, because it was written after the job's context. */
+static bool sweep_is_newer(struct node *node, const struct op *op, const struct crdt_object *object)
+{
+    struct crdt_scope scope = {node->founding.hash_seed, op->ns, op->key};
+
+    if (op->kv.bulk == BULK_NO || op->kv.context.size == 0 || crdt_object_types(object) == 0 ||
+        crdt_context_decode(op->kv.context, &scope, &node->context) != STATUS_OK)
+        return false;
+    array_each (const struct crdt_value, value, object->values, object->value_count)
+        if (value->kind != CRDT_TOMBSTONE && crdt_context_covers(&node->context, value))
+            return false;
+    return true;
+}
+
 /* Keeps the names of rows to remove: with something live, or gone, but not yet at a quorum. */
 static void sweep_keep(struct node *node, struct node_group *group, const struct result_item *item)
 {
@@ -78,6 +92,10 @@ static void sweep_keep(struct node *node, struct node_group *group, const struct
         return;
     (void)crdt_object_expire(object, node_wall_ms(node));
     if (crdt_object_types(object) == 0 && (!item->is_apart || group->is_checking))
+        return;
+    if (group->is_observing
+            ? node_observe_row(node, group, object)
+            : !group->is_checking && sweep_is_newer(node, &group->parent->op, object))
         return;
     if (!buffer_append(&group->names, size, 2) ||
         !buffer_append(&group->names, item->key.data, item->key.size))

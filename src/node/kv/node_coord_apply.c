@@ -71,6 +71,27 @@ static enum status coord_retract(struct node *node, struct node_task *task,
                              &(struct crdt_value){.kind = CRDT_TOMBSTONE});
 }
 
+/* Adds the copies of the values in node->context to it. Returns a value of `object` that the
+ * context then covers, or NULL. */
+static const struct crdt_value *coord_cover_copies(struct node *node,
+                                                   const struct crdt_object *object)
+{
+    struct crdt_context *context = &node->context;
+    const struct crdt_value *found = NULL;
+
+    array_each (const struct crdt_value, value, object->values, object->value_count) {
+        struct dot dot = crdt_copy_original(value);
+        const struct crdt_value original = {.actor = dot.actor, .stamp = dot.stamp};
+
+        if (!crdt_context_covers(context, value) && crdt_context_covers(context, &original) &&
+            context->dot_count < OBJECT_VALUES_MAX)
+            context->dots[context->dot_count++] = (struct dot){value->actor, value->stamp};
+        if (value->kind != CRDT_TOMBSTONE && crdt_context_covers(context, value))
+            found = value;
+    }
+    return found;
+}
+
 /* Decodes the task's causal context into node->context. Returns false if it is not valid. That of a
  * record is this peer's own, and comes from a quorum read that `object` may lack. */
 static bool coord_read_context(struct node *node, const struct node_task *task,
@@ -99,6 +120,8 @@ static enum status coord_replace(struct node *node, struct node_task *task,
         context = &node->context;
         if (!coord_read_context(node, task, object))
             return STATUS_CONTEXT;
+        if (op->kv.bulk != BULK_NO)
+            (void)coord_cover_copies(node, object);
         if (crdt_context_stamp_max(context) > above)
             above = crdt_context_stamp_max(context);
     }
@@ -153,14 +176,55 @@ static enum status coord_resume(struct node *node, struct node_task *task,
     return crdt_object_write(object, context, task->coord.dot.actor, task->coord.dot.stamp, &own);
 }
 
-/* Evicts a plain value of an eventual key. The actor has 47 bits, so it is not a reserved one. */
+/* Returns the actor of a key's backdated tombstones. It has 47 bits, so it is not a reserved one.
+ */
+static uint64_t coord_evictor(const struct node *node, const struct op *op)
+{
+    struct hash16 hash = hash_key(node->founding.hash_seed, op->ns, op->key);
+
+    return bytes_load_u64(hash.bytes + 8) >> 17 | 1;
+}
+
+/* Evicts a plain value of an eventual key. */
 static enum status coord_evict(const struct node *node, struct node_task *task,
                                struct crdt_object *object)
 {
-    struct hash16 hash = hash_key(node->founding.hash_seed, task->op.ns, task->op.key);
-
-    task->coord.dot.actor = bytes_load_u64(hash.bytes + 8) >> 17 | 1;
+    task->coord.dot.actor = coord_evictor(node, &task->op);
     return crdt_object_evict(object, &task->coord.dot) ? STATUS_OK : STATUS_PRECONDITION;
+}
+
+/* Deletes the values that a job has observed, and writes nothing if they have been replaced
+ * (docs/internals/deletion.md#deletion-jobs). */
+static enum status coord_delete_observed(struct node *node, struct node_task *task,
+                                         struct crdt_object *object, const struct crdt_object *seen,
+                                         uint64_t above)
+{
+    struct op *op = &task->op;
+    struct crdt_scope scope = {node->founding.hash_seed, op->ns, op->key};
+    const struct crdt_context *context = &node->context;
+    const struct crdt_value *old;
+    enum status status;
+    uint64_t date;
+
+    if (crdt_context_decode(op->kv.context, &scope, &node->context) != STATUS_OK)
+        return STATUS_CONTEXT;
+    old = coord_cover_copies(node, seen);
+    if (!old && !task->coord.is_read_done &&
+        (context->vector_count > 0 ||
+         !crdt_object_covers(object, context->dots, context->dot_count))) {
+        node_space_require_quorum(node, op); /* this replica may have missed the values */
+        return STATUS_TYPE;                  /* which makes the caller read, and try again */
+    }
+    task->coord.is_created = !old;
+    if (!old)
+        return STATUS_MISSING;
+    if (op->kv.only_type)
+        return node_update_apply(node, task, object, above);
+    date = crdt_copy_date(old);
+    status = coord_replace(node, task, object, seen, above);
+    if (status == STATUS_OK && node_space_is_lww(node, op->ns, op->key))
+        crdt_object_backdate(object, (struct dot){coord_evictor(node, op), date});
+    return status;
 }
 
 /* Returns whether a request would delete a lock that a client holds. */
@@ -216,6 +280,8 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
     if (op->kind == OP_DELETE && !op->kv.only_type && !op->kv.is_emptied &&
         (crdt_object_types(seen) & CRDT_ROOT_TYPES))
         return STATUS_TYPE; /* the edge removes what is in it first */
+    if (op->kv.bulk != BULK_NO && op->kv.context.size > 0)
+        return coord_delete_observed(node, task, object, seen, above);
     if (op->kind == OP_UPDATE || op->kv.only_type)
         return node_update_apply(node, task, object, above);
     if (op->kind == OP_PUT && (crdt_object_types(seen) & ~(1u << CRDT_VALUE)) != 0 &&

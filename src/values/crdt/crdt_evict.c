@@ -16,25 +16,38 @@ bool crdt_object_is_plain(const struct crdt_object *object)
     return true;
 }
 
-bool crdt_object_evict(struct crdt_object *object, struct dot *dot)
+static bool evict_replace(struct crdt_object *object, struct dot dot)
 {
-    struct crdt_entry *own;
-    uint64_t date = 0;
+    struct crdt_entry *own = dot.stamp > 0 ? crdt_entry_of(object, dot.actor) : NULL;
 
-    for (unsigned i = 0; i < object->value_count; i++)
-        if (crdt_copy_date(&object->values[i]) > date)
-            date = crdt_copy_date(&object->values[i]);
-    own = date > 0 ? crdt_entry_of(object, dot->actor) : NULL;
-    if (!own || own->seen >= date || own->gone_count > 0)
+    if (!own || own->seen >= dot.stamp || own->gone_count > 0)
         return false;
     for (unsigned i = 0; i < object->entry_count; i++) {
         object->entries[i].value_first = &object->entries[i] > own;
         object->entries[i].value_count = 0;
     }
-    own->seen = date;
+    own->seen = dot.stamp;
     own->value_count = object->value_count = 1;
     object->values[0] =
-        (struct crdt_value){.actor = dot->actor, .stamp = date, .kind = CRDT_TOMBSTONE};
+        (struct crdt_value){.actor = dot.actor, .stamp = dot.stamp, .kind = CRDT_TOMBSTONE};
+    return true;
+}
+
+bool crdt_object_evict(struct crdt_object *object, struct dot *dot)
+{
+    uint64_t date = 0;
+
+    for (unsigned i = 0; i < object->value_count; i++)
+        if (crdt_copy_date(&object->values[i]) > date)
+            date = crdt_copy_date(&object->values[i]);
+    if (!evict_replace(object, (struct dot){dot->actor, date}))
+        return false;
     dot->stamp = date;
     return true;
+}
+
+void crdt_object_backdate(struct crdt_object *object, struct dot dot)
+{
+    if (crdt_object_is_plain(object))
+        (void)evict_replace(object, dot);
 }
