@@ -47,13 +47,17 @@ static bool new_owner_rest_said(struct node *node, const struct place_owners *ow
  * asked yet, whether there is none. */
 static bool new_owner_others_said(struct node *node, bool is_asked)
 {
+    /* A removal that is queued after a join compares the remaining replicas when its turn comes.
+     * During the join they have nothing to copy, and so do not answer. */
+    bool is_join = new_owner_state(node, place_current(node->place)) == PLACE_JOINING;
+
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
         struct place_owners owners;
 
         if (!new_owner_concerns(node, p))
             continue;
         owners = place_owners(node->place, p);
-        if (node_is_shrinking(&owners) && !new_owner_rest_said(node, &owners))
+        if (!is_join && node_is_shrinking(&owners) && !new_owner_rest_said(node, &owners))
             return false;
         for (uint8_t i = owners.base_count; i < owners.count; i++)
             if (owners.peers[i].id8 != node->self &&

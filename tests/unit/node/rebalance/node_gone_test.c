@@ -113,6 +113,35 @@ TEST(test_a_join_ends_although_the_only_replica_of_its_partitions_is_forgotten)
     net_delete(net);
 }
 
+/* The join has begun first, so the forgotten peer has no replacement until the join has ended. */
+TEST(test_K16_a_join_ends_although_a_removal_waits_for_it)
+{
+    struct op op = {.kind = OP_FORGET, .forget.is_forced = true};
+    struct net *net;
+
+    net_cell_max = 16;
+    net = net_formed(5, 3);
+    net_cell_max = 0;
+    net_fill(net, 3, KEYS);
+    forget(net, GUEST);
+    net_kill(net, 2); /* it has no part in permitting the join */
+    net_run(net, 15000);
+    boot_another(net, 0);
+    for (unsigned ms = 0; ms < NET_FOREVER && !place_is_moving(net->peers[0].node->place); ms++)
+        net_run(net, 1);
+    net_kill(net, 3);
+    net_run(net, 10000);
+    op.forget.id = slice_of(net->peers[3].identity.id.bytes, NODE_ID_SIZE);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_int_equal(net_place(net, 0, GUEST), PLACE_JOINING);
+    net_boot(net, 2);
+    net_run(net, 30000);
+    assert_int_equal(net_place(net, 0, 3), PLACE_OUT);
+    assert_int_equal(net_place(net, 0, GUEST), PLACE_ACTIVE);
+    assert_keys(net, GUEST);
+    net_delete(net);
+}
+
 TEST(test_a_leave_is_cancelled_if_the_only_future_replica_is_forgotten)
 {
     struct net *net;
