@@ -92,6 +92,11 @@ static void put_quorum(struct edge_out *out, const struct result *result)
 void resp_put_fault(struct edge_out *out, const struct edge_fault *fault,
                     const struct result *result)
 {
+    if (fault->problem == PROBLEM_NOT_READY && fault->detail[0] != '-') {
+        /* Client libraries retry after this prefix. */
+        EDGE_PUT(out, "-LOADING the peer is not ready: try again in a moment\r\n");
+        return;
+    }
     switch (fault->problem) {
     case PROBLEM_TYPE_MISMATCH:
         EDGE_PUT(out, "-WRONGTYPE ");

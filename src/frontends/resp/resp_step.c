@@ -151,10 +151,6 @@ static void resp_render(struct resp_call *call, enum resp_verdict verdict,
         verdict = (call->slot->resp.is_edit ? resp_edited : call->command->render)(call, result);
     if (verdict == RESP_OP && !call->resp->program && resp_is_alone(conn))
         verdict = resp_fault(call, PROBLEM_REQUEST_TIMEOUT, "the client has disconnected");
-    if (verdict == RESP_FAULT && call->fault->problem == PROBLEM_NOT_READY &&
-        call->fault->detail[0] != '-') /* client libraries retry after this prefix */
-        (void)resp_fault(call, PROBLEM_NOT_READY,
-                         "-LOADING the peer is not ready: try again in a moment");
     call->resp->is_heavy |= call->slot->base.text.size > EDGE_KEEP_MAX;
     if (verdict == RESP_OP) {
         call->slot->resp.step++;

@@ -301,6 +301,18 @@ TEST(test_after_an_unknown_outcome_no_command_runs_again)
     owner_close(owner);
 }
 
+TEST(test_a_peer_that_is_not_ready_replies_LOADING_to_each_unit)
+{
+    struct owner *owner = owner_open_together();
+
+    assert_true(redis_ask_all(&owner->client, "INCR a;MULTI;INCR a;EXEC"));
+    assert_false(fail_op(owner, STATUS_NOT_READY, OUTCOME_NONE));
+    redis_hears(&owner->client, "-LOADING the peer is not ready: try again in a moment\r\n"
+                                "+OK\r\n+QUEUED\r\n"
+                                "-LOADING the peer is not ready: try again in a moment\r\n");
+    owner_close(owner);
+}
+
 TEST(test_a_read_has_no_unknown_outcome)
 {
     struct owner *owner = owner_open_together();
