@@ -464,7 +464,35 @@ static void rewriter_close(struct rewriter *rewriter)
     free(rewriter->marks[1]);
 }
 
-static bool rewriter_write(const struct rewriter *rewriter, unsigned index, struct sql_text *into)
+/* SQLite names a result column without an alias after its text, which rewriting changes. If such a
+ * column of a subquery ends at `last` and the statement refers to it, this keeps its name. */
+static void rewriter_keep_name(const struct rewriter *rewriter, const struct sql_token *last,
+                               sqlite3_str *out)
+{
+    const struct sql_text *text = rewriter->texts[rewriter->current];
+    const struct sql_token *first, *clause;
+    bool is_changed = false;
+    struct slice name;
+
+    if (!last->open || !sql_token_is(last + 1, TERM_ENDS) || sql_token_is(last, "( distinct") ||
+        !(first = rewrite_find(last, -1, "select ,")) ||
+        (sql_token_is_name(last) && !sql_token_is(last, "end null") &&
+         sql_token_defines_name(last)))
+        return;
+    first += 1 + sql_token_is(first + 1, "distinct all");
+    for (const struct sql_token *token = first; token <= last; token++)
+        is_changed |= rewriter_mark(rewriter, token)->opens != 0;
+    if (!is_changed)
+        return;
+    name =
+        slice_of(first->text.data, (size_t)(last->text.data - first->text.data) + last->text.size);
+    clause = rewrite_find(last, -1, "select from where group having window order limit values");
+    if (clause && sql_token_is(clause, "select") && sql_usage_is_table(last->open) &&
+        first < last && sql_tokens_name(text->first, text->end, name))
+        sqlite3_str_appendf(out, " AS \"%.*w\"", (int)name.size, name.data);
+}
+
+static bool rewriter_write(struct rewriter *rewriter, unsigned index, struct sql_text *into)
 {
     static const char *const OPENS[WRAPS] = {" \"#stored\"(", " \"#number\"(", " \"#rank\"(",
                                              " \"#pair\"(",   " \"#check\"(",  " nullif("};
@@ -473,8 +501,9 @@ static bool rewriter_write(const struct rewriter *rewriter, unsigned index, stru
     const char *copied = text->text;
     bool is_ok;
 
+    rewriter->current = index;
     for (const struct sql_token *token = text->first; token < text->end; token++) {
-        const struct mark *mark = &rewriter->marks[index][token - text->first];
+        const struct mark *mark = rewriter_mark(rewriter, token);
         const char *start = (const char *)token->text.data;
 
         sqlite3_str_append(out, copied, (int)(start - copied));
@@ -490,6 +519,7 @@ static bool rewriter_write(const struct rewriter *rewriter, unsigned index, stru
                                     mark->name->name.data);
             sqlite3_str_appendall(out, wrap == WRAP_FILLED ? ", '')" : ")");
         }
+        rewriter_keep_name(rewriter, token, out);
     }
     sql_text_close(into);
     is_ok = sqlite3_str_errcode(out) == SQLITE_OK &&

@@ -777,6 +777,11 @@ static void scope_select(struct scope *scope, const struct sql_token *select)
             of_all |= scope->of_position[i]; /* the positions are unknown from here on */
         if (sql_token_is_name(end - 1) && (select->depth > 0 || sql_token_defines_name(end - 1)))
             *uses |= usage_of_name(scope->table, end[-1].name);
+        if (select->depth > 0 && end - item > 1) /* its text can be its name, as in "max(v)" */
+            *uses |=
+                usage_of_name(scope->table, slice_of(item->text.data,
+                                                     (size_t)(end[-1].text.data - item->text.data) +
+                                                         end[-1].text.size));
         *uses |= usage_of_name(scope->result, end[-1].name);
         if ((scope->of_all & USE_EXPRESSION) && !sql_token_is_star(end - 1) &&
             usage_may_be_digits(item + 2 * sql_token_is(item + 1, ".")))

@@ -30,6 +30,13 @@ static const char *const CASES[][2] = {
     {"WITH c(p) AS (SELECT price FROM t) SELECT p FROM c WHERE p > 100", "[['300.00']]"},
     {"SELECT (SELECT max(price) FROM t)", "[['300.00']]"},
     {"SELECT \"nullif(v, '')\" + 1 FROM (SELECT nullif(v, '') FROM t WHERE v = 2)", "[[3]]"},
+    {"SELECT \"max(price)\" FROM (SELECT max(price) FROM t)", "[['300.00']]"},
+    {"SELECT \"MAX(price)\" + 1 FROM (SELECT min(v), max(price) FROM t)", "[[301.0]]"},
+    {"WITH c AS (SELECT DISTINCT price * 2, v FROM t WHERE v = 2) SELECT [price * 2] FROM c",
+     "[[600.0]]"},
+    {"SELECT \"avg(price)\" FROM (SELECT (SELECT 1), avg(price) FROM t)", "[[86.0]]"},
+    {"SELECT \"max(price)\" FROM (SELECT max(price) \"max(price)\" FROM t)", "[['300.00']]"},
+    {"SELECT \"1 + price\" FROM (SELECT 1 + price FROM t WHERE price > 100)", "[[301.0]]"},
     {"SELECT price FROM t WHERE price = (SELECT max(price) FROM t)", "[['300.00']]"},
     {"SELECT price FROM t WHERE price IN (SELECT max(price) FROM t)", "[['300.00']]"},
     {"SELECT price FROM (SELECT price, rank() OVER (PARTITION BY shop ORDER BY price DESC) r FROM "
