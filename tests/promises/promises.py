@@ -333,7 +333,9 @@ def read_fields(peer: Peer) -> Iterator[str]:
                  "/v1/ring/lookup?ns=app&key=text", "/v1/namespaces", "/v1/rtt", "/v1/tokens",
                  "/v1/cluster/keys", "/v1/debug/gossip", "/v1/debug/connections", "/version",
                  "/v1/kv/app?limit=2&values=true", "/v1/crdt/app/set"):
-        yield from fields(path, peer.json(path))
+        # A namespace has `counting` only for a moment after the start.
+        yield from (name for name in fields(path, peer.json(path))
+                    if not name.endswith("namespaces[] counting"))
 
 
 def read_cluster(peer: Peer) -> Iterator[str]:
