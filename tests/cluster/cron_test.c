@@ -116,8 +116,9 @@ TEST(test_overlaps_signals_and_dead_runners)
     expect(SLOW_JOB ".runs[0].exit_code'", 0, "143");
     await("test $(wc -l <slow) = 2");
     proc_end(second, SIGKILL);
-    expect("curl -fsX DELETE -H 'If-Match: *' 127.0.0.1:$GOSSAMER_ADDR/v1/kv/s/.cron/slow.lock", 0,
-           ""); /* as if it had expired */
+    expect("lock=127.0.0.1:$GOSSAMER_ADDR/v1/locks/s/.cron/slow.lock; "
+           "curl -fso /dev/null -X DELETE $lock?token=$(curl -fs $lock | jq -r .holders[0].token)",
+           0, ""); /* as if it had expired */
     await(SLOW_JOB ".state == \"overdue\" and .runs[-1].state == \"interrupted\"'");
 }
 
