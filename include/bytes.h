@@ -89,6 +89,12 @@ void read_bytes(struct reader *reader, void *into, size_t size);
  * is_bad. The result is zero-terminated. */
 void read_label(struct reader *reader, struct label *label);
 
+#define VARINT_SIZE_MAX 10u
+/* Appends an unsigned LEB128 number. */
+void write_varint(struct writer *out, uint64_t number);
+/* Reads one. It sets is_bad if the encoding is longer than necessary, or exceeds 64 bits. */
+uint64_t read_varint(struct reader *in);
+
 /* label_make copies at most NAME_SIZE_MAX bytes of `text` into a label. */
 struct label label_make(struct slice text);
 /* label_slice returns the bytes of a label. */

@@ -350,3 +350,27 @@ void buffer_clear(struct buffer *buffer, size_t keep_max)
     if (buffer->capacity > keep_max)
         buffer_close(buffer);
 }
+
+uint64_t read_varint(struct reader *in)
+{
+    uint64_t number = 0;
+
+    for (unsigned shift = 0; shift < 64; shift += 7) {
+        uint64_t byte = read_u8(in);
+
+        if ((shift == 63 && byte > 1) || (byte == 0 && shift > 0))
+            in->is_bad = true; /* beyond 64 bits; longer than needed */
+        number |= (byte & 127) << shift;
+        if ((byte & 128) == 0 || in->is_bad)
+            return number;
+    }
+    in->is_bad = true;
+    return 0;
+}
+
+void write_varint(struct writer *out, uint64_t number)
+{
+    for (; number > 127; number >>= 7)
+        write_u8(out, (uint8_t)(number | 128));
+    write_u8(out, (uint8_t)number);
+}

@@ -24,35 +24,11 @@ struct counter_total {
     counter_wide amount;
 };
 
-uint64_t crdt_varint_read(struct reader *in)
-{
-    uint64_t number = 0;
-
-    for (unsigned shift = 0; shift < 64; shift += 7) {
-        uint64_t byte = read_u8(in);
-
-        if ((shift == 63 && byte > 1) || (byte == 0 && shift > 0))
-            in->is_bad = true; /* beyond 64 bits; longer than needed */
-        number |= (byte & 127) << shift;
-        if ((byte & 128) == 0 || in->is_bad)
-            return number;
-    }
-    in->is_bad = true;
-    return 0;
-}
-
-void crdt_varint_write(struct writer *out, uint64_t number)
-{
-    for (; number > 127; number >>= 7)
-        write_u8(out, (uint8_t)(number | 128));
-    write_u8(out, (uint8_t)number);
-}
-
 /* --- totals */
 
 static struct counter_total total_read(struct reader *in, struct dot dot)
 {
-    uint64_t inc = crdt_varint_read(in), dec = crdt_varint_read(in), least = inc < dec ? inc : dec;
+    uint64_t inc = read_varint(in), dec = read_varint(in), least = inc < dec ? inc : dec;
 
     return (struct counter_total){dot, least >= SERIES_MIN ? least : 0,
                                   (counter_wide)inc - (counter_wide)dec};
@@ -69,8 +45,8 @@ static enum status total_write(struct writer *out, uint64_t series, counter_wide
 {
     if (series + (amount < 0 ? -amount : amount) > UINT64_MAX)
         return STATUS_OVERFLOW;
-    crdt_varint_write(out, (uint64_t)(series + (amount > 0 ? amount : 0)));
-    crdt_varint_write(out, (uint64_t)(series + (amount < 0 ? -amount : 0)));
+    write_varint(out, (uint64_t)(series + (amount > 0 ? amount : 0)));
+    write_varint(out, (uint64_t)(series + (amount < 0 ? -amount : 0)));
     return STATUS_OK;
 }
 

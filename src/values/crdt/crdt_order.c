@@ -125,7 +125,7 @@ static void order_write_dot(struct writer *meta, const struct dot *dot)
 
 static uint64_t order_read_from(struct reader *in, uint64_t from)
 {
-    uint64_t more = crdt_varint_read(in);
+    uint64_t more = read_varint(in);
 
     return from + (more >> 1 ^ (0 - (more & 1)));
 }
@@ -134,7 +134,7 @@ static void order_write_from(struct writer *meta, uint64_t from, uint64_t to)
 {
     uint64_t more = to - from;
 
-    crdt_varint_write(meta, more << 1 ^ (0 - (more >> 63)));
+    write_varint(meta, more << 1 ^ (0 - (more >> 63)));
 }
 
 /* What the numbers of the `at`th operation are counted from. */
@@ -178,7 +178,7 @@ static bool order_read_once(struct reader *in, bool is_short, struct crdt_order 
     once.is_created = flags & ONCE_CREATED;
     once.has_number = flags & ONCE_NUMBER;
     once.number = once.has_number ? (int64_t)read_u64(in) : 0;
-    once.answers = flags & ONCE_ANSWERS ? read_slice(in, crdt_varint_read(in)) : SLICE_NONE;
+    once.answers = flags & ONCE_ANSWERS ? read_slice(in, read_varint(in)) : SLICE_NONE;
     order->done[order->count++] = once;
     return true;
 }
@@ -584,8 +584,8 @@ static struct slice order_join(const struct crdt_object *object, struct crdt_ord
     int64_t count;
 
     (void)(crdt_counter_value(object, &count) == STATUS_OK); /* else the nearest there is */
-    crdt_varint_write(body, count > 0 ? (uint64_t)count : 0);
-    crdt_varint_write(body, count < 0 ? -(uint64_t)count : 0);
+    write_varint(body, count > 0 ? (uint64_t)count : 0);
+    write_varint(body, count < 0 ? -(uint64_t)count : 0);
     for (unsigned i = 0; i < object->value_count; i++)
         order_forgot_at(order, object->values[i].actor)->stamp = object->values[i].stamp;
     return writer_done(body);
@@ -655,7 +655,7 @@ static void order_write_once(struct writer *meta, const struct crdt_order *order
         write_u64(meta, (uint64_t)once->number);
     if (once->answers.size > 0) {
         ensure(once->answers.size <= CRDT_ANSWERS_MAX);
-        crdt_varint_write(meta, once->answers.size);
+        write_varint(meta, once->answers.size);
         write_slice(meta, once->answers);
     }
 }

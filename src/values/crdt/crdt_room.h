@@ -44,10 +44,6 @@ uint16_t crdt_object_pass(struct crdt_object *object, uint64_t wall_ms);
 enum status crdt_text_write(struct writer *text, struct slice bytes) MUST_USE;
 /* crdt_text_read appends what a text stands for; false: it stands for nothing, or has no room. */
 bool crdt_text_read(struct slice text, struct writer *bytes);
-/* A varint is a number of 7 bits a byte, lowest first. crdt_varint_read marks the reader as bad for
- * one that is longer than needed, or beyond 64 bits. */
-uint64_t crdt_varint_read(struct reader *in);
-void crdt_varint_write(struct writer *out, uint64_t number);
 /* crdt_counter_is_sound tells whether bytes are two canonical varints. */
 bool crdt_counter_is_sound(struct slice body);
 /* crdt_counter_add writes the total for the new `dot`: its actor's live totals plus `delta`. OK;
