@@ -44,12 +44,17 @@ static bool watch_is_news(struct node_watch *watch, const struct node_watch_key 
     /* Each GC round reports the expiry again, and the row may be collected before it is read. */
     bool is_repeated = key->is_expired && key->newest == 0 && told->hash == now->hash &&
                        !told->is_live && !now->is_live;
+    /* If this peer's clock is ahead, it has reported the expiry while clients could still read and
+     * cache the value. A watch for CLIENT TRACKING therefore gets an owner's report as well. */
+    bool was_early =
+        is_repeated && !told->is_expired && watch->receive && !watch->op.watch.awaits_gc;
 
     if (told->hash == now->hash && told->shown == now->shown && told->is_live == now->is_live &&
-        !key->is_part)
+        !key->is_part && !was_early)
         return false;
     *told = *now;
-    return !is_repeated;
+    told->is_expired = key->is_expired && !now->is_live;
+    return !is_repeated || was_early;
 }
 
 static void watch_tell(struct node *node, struct node_watch *watch, const struct op *op,

@@ -30,6 +30,7 @@ struct node_watch_told {
     uint64_t hash, fingerprint, stamp;
     uint64_t shown; /* changes when clients see something else */
     bool is_live;
+    bool is_expired; /* an owner has reported the expiry */
 };
 #define NODE_WATCH_TOLD 256u
 
