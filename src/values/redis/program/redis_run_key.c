@@ -28,13 +28,13 @@ uint64_t run_seed(struct redis_run *run)
     return (run->call->seed + ++run->steps * UINT64_C(0x9E3779B97F4A7C15)) | 1;
 }
 
-/* Notes that a row has changed, so that a listing can check it. */
+/* Notes a row that the program writes, so that a listing can check it. The listing may be older
+ * than this run, so that includes a write without an effect. */
 static bool key_note_write(struct redis_run *run, struct slice name)
 {
     size_t size = run->written.size = run->progress.written;
     struct writer out;
 
-    run->progress.writes++;
     if (size >= 2 + name.size &&
         read_u16(&(struct reader){.data = run->written.data + size - name.size - 2, .size = 2}) ==
             name.size &&
@@ -66,7 +66,8 @@ bool run_apply(struct redis_run *run, struct slice name, struct slice steps,
         run->keys->suspension->work += work;
     in = reader_over(buffer_slice(&run->answers));
     *answer = reader_left(&in) > 0 ? edit_take_answer(&in) : (struct edit_answer){0};
-    return status != STATUS_OK || key_note_write(run, name);
+    run->progress.writes += status == STATUS_OK;
+    return true;
 }
 
 /* Encodes the steps of a command on one key. They live as long as the value, which may point into
@@ -174,6 +175,8 @@ bool run_on_key(struct redis_run *run, const struct run_call *call, unsigned at,
     if (!run_apply(run, name, steps, &answer))
         return run->status == STATUS_TYPE && (run->script.lua || call->whole) &&
                run_check(run, STATUS_OK);
+    if (call->command->writes && !key_note_write(run, name))
+        return false;
     if (call->is_tracked && !run_fits(run, program_put(run->out, PROGRAM_READ, 0, name)))
         return false;
     *reply = answer.text;
