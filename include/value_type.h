@@ -15,6 +15,8 @@
 struct crdt_object;
 struct dot;
 struct key_events;
+/* An open value: a decoded collection that stays in memory, and is changed in place. */
+struct value_open;
 
 #define VALUE_INLINED_MAX (1u << 20) /* bytes of a chunked value that a plain read returns */
 
@@ -29,6 +31,7 @@ struct value_call {
     struct key_events *events; /* receives the keyspace events of the change; may be NULL */
     bool *was_absent;          /* set if a command found no value; may be NULL */
     uint64_t *expired_parts;   /* counts the expired parts that a change removes; may be NULL */
+    struct value_open **open;  /* NULL: the change decodes and encodes the value */
     void **cache;              /* belongs to the type, and is NULL at first; it changes no result */
     /* Returns memory that lives as long as the object, and never NULL. */
     void *(*alloc)(void *context, size_t size);
@@ -130,6 +133,29 @@ struct value_ops {
      * exceed `size_max`. */
     enum status (*inline_chunks)(const struct value_call *call, struct slice *body,
                                  size_t size_max);
+
+    /* With `call->open`, `apply` opens a collection if `*open` is NULL, and changes it in place.
+     * The object's body is then only a summary, which `weight` and `next_expiry` accept. The
+     * changes are pending until `commit` or `rollback`, one of which must follow within the step.
+     * In the following functions, `open` may be NULL. */
+
+    /* Returns a savepoint. NULL stands for the last commit. */
+    const void *(*savepoint)(const struct value_open *open);
+    void (*rollback)(struct value_open *open, const void *savepoint);
+    /* Returns the pending changes, encoded for `replay`. */
+    struct slice (*changes)(const struct value_open *open);
+    void (*commit)(struct value_open *open);
+    /* Applies and commits such changes, without reading any chunk. `body` is the collection before
+     * them, or empty, and is replaced by a summary. False: they do not fit that collection, and
+     * `*call->open` must be closed. */
+    bool (*replay)(const struct value_call *call, struct slice changes, struct slice *body);
+    /* Returns the whole body for which a summary stands. With `call->chunks`, a large collection
+     * moves entries into new chunks, as far as it can without the missing ones. */
+    struct slice (*encode)(const struct value_call *call, struct slice summary);
+    /* Returns the size of that body if no entries move, and the bytes of memory in use. */
+    size_t (*encoded_size)(const struct value_open *open);
+    size_t (*memory)(const struct value_open *open);
+    void (*close)(struct value_open *open);
 
     void (*free_cache)(void *cache);
 };

@@ -3,7 +3,7 @@
  * value is read where it lies; what a step writes lies in room of the caller's. */
 #include "ensure.h"
 #include "op.h"
-#include "redis_room.h"
+#include "redis_open_value.h"
 
 struct edit_work {
     struct redis_call call;
@@ -13,6 +13,7 @@ struct edit_work {
     struct edit_answer answer;
     uint64_t held_until; /* wall ms up to which the tombstone is not collected; 0: no such wish */
     struct slice tombstone_meta;
+    const void *savepoint; /* of an open value, from before the steps */
     enum status status;
 };
 
@@ -165,9 +166,8 @@ static void edit_export(struct edit_work *work, const struct edit_step *step)
     if (now->type != REDIS_NONE)
         value.kind = now->type == REDIS_STRING ? CRDT_VALUE : CRDT_REDIS;
     if (value.kind && !(step->flags & EDIT_NX) && now->revision != (uint64_t)step->number) {
-        redis_shut(&work->call);
         value = (struct edit_value){now->revision, value.kind, true,
-                                    now->expires,  now->meta,  now->body};
+                                    now->expires,  now->meta,  redis_body(&work->call, now)};
     }
     out = buffer_writer(&work->reply, EDIT_VALUE_SIZE + value.meta.size + value.body.size);
     edit_put_value(&out, &value);
@@ -210,6 +210,8 @@ static void edit_forget(struct edit_work *work, const struct edit_step *step)
 {
     (void)step;
     work->value = work->before;
+    if (work->value.open)
+        redis_change_rollback(*work->value.open, work->savepoint);
 }
 
 /* Returns the contents of a RESP reply that is a string or a number. */
@@ -332,19 +334,26 @@ enum status redis_edit(struct crdt_object *object, const struct dot *dot,
     if (work.value.type == REDIS_TYPES)
         return STATUS_TYPE;
     buffer_init(&work.reply, ANSWERS_SIZE_MAX);
-    work.before = work.value;
     work.call = (struct redis_call){.edit = &work.edit, .value = &work.value, .reply = &work.reply};
+    if (edit->open) {
+        redis_open_attach(&work.value, edit->open);
+        work.savepoint = redis_change_savepoint(*edit->open);
+    }
+    work.before = work.value;
     if (edit->chunks)
         edit->chunks->is_missing = false;
     edit_steps(&work, edit->steps, answers);
-    if (work.status == STATUS_OK)
-        redis_page(&work.call);
+    if (work.status == STATUS_OK && work.value.is_changed && !edit->open)
+        work.value.body = redis_body_to_store(&work.call);
+    else if (work.status == STATUS_OK && work.value.is_changed && !redis_change_finish(&work.call))
+        work.status = STATUS_CORRUPT;
     if (edit->chunks && edit->chunks->is_missing)
         work.status = STATUS_COLD;
     buffer_close(&work.reply);
+    if (edit->open && (work.status != STATUS_OK || !work.value.is_changed))
+        redis_change_rollback(*edit->open, work.savepoint);
     if (work.status != STATUS_OK)
         return work.status;
-    redis_shut(&work.call);
     if (edit->work && work.value.is_changed)
         *edit->work += work.value.body.size / 256; /* it may have been copied */
     if (edit->expired_fields && work.value.is_changed)

@@ -9,8 +9,6 @@
 #include "redis_room.h"
 
 #define TIME_SIZE 8u
-#define REBUILD_MIN 1024u /* due fields */
-#define REBUILD_BYTES_MAX (16u << 20)
 
 /* The replies for one field. */
 enum { FIELD_ABSENT = -2, FIELD_PERSISTENT, FIELD_REFUSED, FIELD_CHANGED, FIELD_DELETED };
@@ -109,42 +107,10 @@ uint64_t hash_next_expiry(const struct redis_value *value)
     return value->parts.count > 0 ? value->parts.next_expiry : redis_next_expiry(value->body);
 }
 
-/* Builds the fields and their expiries again in one pass, without those that are due. */
-static void expiry_rebuild(struct redis_call *call, struct redis_parts *hash)
-{
-    const struct redis_seq fields = hash->seqs[HASH_FIELDS], expiries = hash->seqs[HASH_EXPIRIES];
-    struct redis_at time = {0};
-
-    hash->seqs[HASH_FIELDS] = hash->seqs[HASH_EXPIRIES] = (struct redis_seq){.call = call};
-    for (struct redis_at at = {0}; redis_seq_read(&fields, &at); redis_seq_next(&fields, &at)) {
-        bool expires = redis_seq_read(&expiries, &time) && slice_equal(time.key, at.key) &&
-                       time.item.size == TIME_SIZE;
-
-        if (!expires || bytes_load_u64(time.item.data) > call->edit->wall_ms) {
-            (void)redis_seq_put(&hash->seqs[HASH_FIELDS], at.key, at.item);
-            if (expires)
-                (void)redis_seq_put(&hash->seqs[HASH_EXPIRIES], at.key, time.item);
-        }
-        if (expires)
-            redis_seq_next(&expiries, &time);
-    }
-}
-
-/* Returns how many due fields are removed one by one before a rebuild is cheaper. A large hash is
- * never rebuilt, because one operation would then read and write all of it. */
-static uint64_t expiry_removals_max(const struct redis_seq *fields)
-{
-    uint64_t bytes = 0;
-
-    array_each (const struct redis_box, box, fields->boxes, fields->box_count)
-        bytes += box->size;
-    return bytes > REBUILD_BYTES_MAX ? UINT64_MAX : REBUILD_MIN + fields->count / 64;
-}
-
 static void expiry_remove_due(struct redis_call *call, struct redis_parts *hash)
 {
     struct redis_seq *schedule = &hash->seqs[HASH_SCHEDULE];
-    uint64_t count = 0, few = expiry_removals_max(&hash->seqs[HASH_FIELDS]);
+    uint64_t count = 0;
     struct redis_at at = {0};
 
     for (; redis_seq_read(schedule, &at) && at.key.size >= TIME_SIZE &&
@@ -152,11 +118,9 @@ static void expiry_remove_due(struct redis_call *call, struct redis_parts *hash)
          redis_seq_next(schedule, &at), count++) {
         struct slice field = slice_of(at.key.data + TIME_SIZE, at.key.size - TIME_SIZE);
 
-        if (count < few && redis_seq_drop(&hash->seqs[HASH_FIELDS], field))
+        if (redis_seq_drop(&hash->seqs[HASH_FIELDS], field))
             (void)redis_seq_drop(&hash->seqs[HASH_EXPIRIES], field);
     }
-    if (count > few)
-        expiry_rebuild(call, hash);
     at = (struct redis_at){0};
     redis_seq_remove_many(schedule, &at, count);
     call->value->expired_fields += count;

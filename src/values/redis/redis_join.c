@@ -242,7 +242,7 @@ static void join_tell_value(struct join *join)
     if (join->is_zset)
         zset_fill(&aside->parts, join->made, join->made_count);
     for (uint64_t i = 0; i < join->made_count && !join->is_zset; i++) {
-        struct redis_at end = {.box = seq->box_count};
+        struct redis_at end = redis_seq_end(seq);
 
         redis_seq_insert(seq, &end, join->made[i].member, SLICE_NONE);
     }
@@ -303,6 +303,7 @@ void redis_cmd_joins(struct redis_call *call)
 {
     struct redis_value value = *call->value;
     struct redis_call aside = *call;
+    struct redis_tree no_expiries = {0};
     struct redis_parts zset;
 
     aside.value = &value;
@@ -310,7 +311,7 @@ void redis_cmd_joins(struct redis_call *call)
         if (!redis_open(&aside, REDIS_ZSET, &zset))
             return;
         zset.type = REDIS_HASH;
-        zset.count = 1;
+        zset.seqs[HASH_SCHEDULE] = (struct redis_seq){call, &no_expiries, 0};
         redis_close(&aside, &zset);
     } else if (!redis_is(call, REDIS_SET)) {
         return;

@@ -367,8 +367,7 @@ void redis_cmd_memory(struct redis_call *call)
             return;
         size = call->args[2].size;
         for (uint32_t i = 0; i < parts.count; i++)
-            for (uint32_t box = 0; box < parts.seqs[i].box_count; box++)
-                size += parts.seqs[i].boxes[box].size;
+            size += parts.seqs[i].tree->all.size;
     }
     reply_number(call, (int64_t)size);
 }

@@ -17,7 +17,7 @@ static void list_push(struct redis_call *call, bool is_right, bool is_old)
         return;
     if (!is_old || list_is(call)) {
         for (uint32_t i = 2; i < call->count; i++) {
-            struct redis_at at = {.box = is_right ? seq->box_count : 0};
+            struct redis_at at = is_right ? redis_seq_end(seq) : (struct redis_at){0};
 
             redis_seq_insert(seq, &at, SLICE_NONE, call->args[i]);
         }
@@ -75,7 +75,7 @@ static void list_pop(struct redis_call *call, bool is_right)
     if (call->count == 3)
         reply_list(call, (uint64_t)count);
     if (is_right)
-        at.box = seq->box_count;
+        at = redis_seq_end(seq);
     for (int64_t i = 0;
          i < count && (is_right ? redis_seq_back(seq, &at) : redis_seq_read(seq, &at)); i++) {
         reply_bulk(call, at.item);
@@ -264,7 +264,7 @@ void redis_cmd_lrem(struct redis_call *call)
     if (!redis_arg_integer(call, 2, &wanted) || !redis_open(call, REDIS_LIST, &list))
         return;
     limit = wanted == 0 ? UINT64_MAX : wanted < 0 ? -(uint64_t)wanted : (uint64_t)wanted;
-    at.box = wanted < 0 ? seq->box_count : 0;
+    at = wanted < 0 ? redis_seq_end(seq) : at;
     while ((uint64_t)count < limit && list_step(seq, &at, wanted < 0)) {
         if (slice_equal(at.item, call->args[3])) {
             redis_seq_remove(seq, &at);
@@ -313,7 +313,7 @@ static uint64_t list_search(struct redis_call *call, const struct redis_seq *seq
     bool is_back = search->rank < 0;
     uint64_t skip = is_back ? -(uint64_t)search->rank : (uint64_t)search->rank;
     uint64_t matches = 0, most = search->count < 0 ? 1 : (uint64_t)search->count;
-    struct redis_at at = {.box = is_back ? seq->box_count : 0};
+    struct redis_at at = is_back ? redis_seq_end(seq) : (struct redis_at){0};
 
     skip = search->rank == INT64_MIN ? 1 : skip; /* as Redis has it */
     for (uint64_t i = 0; (search->longest == 0 || i < (uint64_t)search->longest) &&

@@ -1,28 +1,31 @@
-/* redis_page.c: pages of a large collection: entries of its sequences (redis_seq.c) that lie beside
- * the value, some thousand in a page. They are listed at its end:
+/* redis_page.c: encodes a collection, and keeps most entries of a large one in chunks of a few
+ * thousand each. The body lists the chunks at its end:
  *
- *   type u8 | sequences x (size u32 | sequence) | pages x (name | size u32)
+ *   type u8 | sequences x (size u32 | sequence) | chunks x (name | size u32)
  *
- * A page never changes. What is added among its entries lies in the value, and so does the list of
- * the parts that this and removals leave of it: a few bytes for each change, which are written
- * again with every later one. When they are too many, the stretch that has most of them becomes a
- * page anew, and one box. So a change writes a share of a page, and the value stays small.
+ * A chunk never changes. Entries that are added among its own are inline, and so is the list of the
+ * blocks into which that and removals split it. These *loose* bytes are written again with every
+ * later version. When there are too many, the stretch that has most of them becomes a new chunk,
+ * and one block. So a change writes a share of a chunk, and the body stays small.
  *
- * A page that is not at hand is read as if its boxes were empty. That is noted, and the steps are
- * made again when it is here (chunk_store.is_missing): what they have said and done is void. */
+ * A chunk that is not in memory is read as if its blocks were empty. The result of the steps is
+ * then void, and they run again when it has arrived (chunk_store.is_missing). */
 #include "ensure.h"
 #include "redis_room.h"
 
-#define PAGE_FULL_MIN 4096u   /* bytes; else twice inline_max, unless one box has more */
+#define PAGE_FULL_MIN 4096u   /* bytes; else twice inline_max, unless one block has more */
 #define PAGE_FULL_MAX 262144u /* the same of very many pages */
 #define PAGE_GROWS 512u       /* for each page there is */
-#define PAGE_BOX_MAX (VALUE_SIZE_MAX - 64) /* bytes of a box that may have one */
-#define LOOSE_SHARE 200u                   /* of inline_max may be loose for each page, */
-#define LOOSE_PAGES 12u                    /* as if there were so many at least */
+#define PAGE_BLOCK_MAX (VALUE_SIZE_MAX - 64) /* bytes of a block that may move into a chunk */
+#define LOOSE_SHARE 200u                     /* of inline_max may be loose for each page, */
+#define LOOSE_PAGES 12u                      /* as if there were so many at least */
 #define LOOSE_PAGES_DELTAS 72u /* or this many, if a larger value costs no more traffic */
 #define VOID_SHARE 64u         /* so many void bytes of a page count as a loose one */
-#define BOX_HEAD_SIZE 16u      /* bytes of the value for a box in a page */
-#define PAGE_HEAD_SIZE (CHUNK_NAME_SIZE + 4u)
+/* Many scattered changes would rewrite all chunks at once, and stall the requests meanwhile. So
+ * some stay loose, in a body that is a little smaller than that at which a sequencer stores it
+ * again. */
+#define REWRITE_MAX (8u << 20)
+#define BODY_SIZE_MAX ((3u << 20) - (128u << 10))
 
 void redis_shelf_read(const struct redis_call *call, struct reader *in, struct redis_shelf *shelf)
 {
@@ -44,135 +47,195 @@ const uint8_t *redis_page_data(const struct redis_call *call, struct redis_page 
     if (call->is_too_long) /* nobody will see the reply: it needs no more of them */
         return NULL;
     if (pages->read(pages->context, page->name, &bytes) && bytes.size == page->size)
-        page->data = bytes.data;
-    else
-        pages->is_missing = page->is_missing = true;
-    return page->data;
+        return page->data = page->open ? redis_open_keep_page(page, bytes) : bytes.data;
+    pages->is_missing = true;
+    page->is_missing = !page->open; /* an open value outlives the request */
+    return NULL;
 }
 
-uint32_t redis_pages_count(struct redis_parts *parts)
-{
-    uint32_t count = 0;
+/* --- encoding */
 
-    for (int is_first = 1; is_first >= 0; is_first--)
-        for (uint32_t i = 0; i < parts->count; i++)
-            array_each (const struct redis_box, box, parts->seqs[i].boxes,
-                        parts->seqs[i].box_count) {
-                if (!box->page)
-                    continue;
-                if (is_first)
-                    box->page->live = 0;
-                else if (box->page->live == 0)
-                    box->page->place = count++;
-                if (!is_first)
-                    box->page->live += box->size;
+struct redis_layout redis_layout_of(const struct redis_call *call, const struct redis_parts *parts)
+{
+    struct redis_layout layout = {.parts = parts};
+
+    for (uint32_t i = 0; i < parts->count; i++) {
+        const struct redis_tree *tree = parts->seqs[i].tree;
+
+        layout.blocks[i] = redis_room(call, tree->block_count * sizeof(struct redis_block *));
+        for (struct redis_block *block = tree->first; block; block = block->next)
+            layout.blocks[i][layout.counts[i]++] = block;
+    }
+    return layout;
+}
+
+void redis_layout_list_pages(const struct redis_call *call, struct redis_layout *layout)
+{
+    size_t paged = 0;
+
+    for (uint32_t i = 0; i < layout->parts->count && !layout->is_inlined; i++)
+        pointer_each (struct redis_block, block, layout->blocks[i], layout->counts[i])
+            if (block->page) {
+                block->page->live = 0;
+                paged++;
             }
-    return count;
-}
-
-size_t redis_pages_size(uint32_t count)
-{
-    return (size_t)count * PAGE_HEAD_SIZE;
-}
-
-void redis_pages_write(const struct redis_parts *parts, struct writer *out)
-{
-    uint32_t next = 0; /* they have their places in the order of the boxes */
-
-    for (uint32_t i = 0; i < parts->count; i++)
-        for (uint32_t k = 0; k < parts->seqs[i].box_count; k++) {
-            const struct redis_page *page = parts->seqs[i].boxes[k].page;
-
-            if (!page || page->place != next)
-                continue;
-            write_bytes(out, page->name, CHUNK_NAME_SIZE);
-            write_u32(out, page->size);
-            next++;
+    layout->pages = paged > 0 ? redis_room(call, paged * sizeof(struct redis_page *)) : NULL;
+    layout->page_count = 0;
+    for (uint32_t i = 0; i < layout->parts->count && paged > 0; i++)
+        pointer_each (struct redis_block, block, layout->blocks[i], layout->counts[i]) {
+            if (block->page && block->page->live == 0)
+                layout->pages[block->page->place = layout->page_count++] = block->page;
+            if (block->page)
+                block->page->live += block->size;
         }
 }
 
-/* --- making them */
+static bool layout_is_paged(const struct redis_layout *layout, const struct redis_block *block)
+{
+    return block->page && !layout->is_inlined;
+}
 
-/* Neighbours that would become a page together: what is left of one, and what was added there. */
+static size_t layout_seq_size(const struct redis_layout *layout, uint32_t seq)
+{
+    size_t size = 4;
+
+    pointer_each (const struct redis_block, block, layout->blocks[seq], layout->counts[seq])
+        size += BLOCK_HEAD_SIZE + (layout_is_paged(layout, block) ? BLOCK_PLACE_SIZE : block->size);
+    return size;
+}
+
+static void layout_write_seq(const struct redis_layout *layout, uint32_t seq, struct writer *out)
+{
+    write_u32(out, (uint32_t)layout_seq_size(layout, seq));
+    write_u32(out, layout->counts[seq]);
+    pointer_each (const struct redis_block, block, layout->blocks[seq], layout->counts[seq]) {
+        write_u32(out, block->count | (layout_is_paged(layout, block) ? BLOCK_PAGED : 0));
+        write_u32(out, block->size);
+    }
+    pointer_each (const struct redis_block, block, layout->blocks[seq], layout->counts[seq])
+        if (layout_is_paged(layout, block)) {
+            write_u32(out, block->page->place);
+            write_u32(out, block->from);
+        } else {
+            write_bytes(out, block->data, block->size);
+        }
+}
+
+struct slice redis_layout_encode(const struct redis_call *call, struct redis_layout *layout)
+{
+    const struct redis_parts *parts = layout->parts;
+    size_t size = parts->next_expiry ? 9 : 1;
+    struct writer out;
+
+    redis_layout_list_pages(call, layout);
+    size += layout->page_count * PAGE_HEAD_SIZE;
+    for (uint32_t i = 0; i < parts->count; i++)
+        size += 4 + layout_seq_size(layout, i);
+    out = writer_over(redis_room(call, size), size);
+    write_u8(&out, parts->next_expiry ? REDIS_EXPIRING_HASH : (uint8_t)parts->type);
+    if (parts->next_expiry)
+        write_u64(&out, parts->next_expiry);
+    for (uint32_t i = 0; i < parts->count; i++)
+        layout_write_seq(layout, i, &out);
+    pointer_each (const struct redis_page, page, layout->pages, layout->page_count) {
+        write_bytes(&out, page->name, CHUNK_NAME_SIZE);
+        write_u32(&out, page->size);
+    }
+    return writer_done(&out);
+}
+
+/* --- making chunks */
+
+/* Blocks that would become a chunk together: what is left of one, and what was added there. */
 struct page_stretch {
-    uint32_t seq, from, to; /* boxes */
+    uint32_t seq, from, to; /* indexes in a layout */
     size_t size;            /* bytes of their entries */
-    size_t loose;           /* bytes of the value that they would not need as a page */
+    size_t loose;           /* bytes of the body that they would not need as a chunk */
     bool is_chosen;
 };
 
-static bool page_is_whole(const struct redis_box *box)
+static bool page_is_whole(const struct redis_block *block)
 {
-    return box->page ? box->size == box->page->size : box->size > PAGE_BOX_MAX;
+    return block->page ? block->size == block->page->size : block->size > PAGE_BLOCK_MAX;
 }
 
-/* The stretch that begins at a box. One that is short goes on with the next page. */
-static struct page_stretch page_stretch(const struct redis_seq *seq, uint32_t from, size_t full)
+/* Returns the stretch that begins at a block. A short one continues with the next chunk. */
+static struct page_stretch page_stretch(const struct redis_layout *layout, uint32_t seq,
+                                        uint32_t from, size_t full)
 {
-    struct page_stretch stretch = {.from = from};
+    struct page_stretch stretch = {.seq = seq, .from = from};
     const struct redis_page *page = NULL;
 
-    for (stretch.to = from; stretch.to < seq->box_count; stretch.to++) {
-        const struct redis_box *box = &seq->boxes[stretch.to];
+    for (stretch.to = from; stretch.to < layout->counts[seq]; stretch.to++) {
+        const struct redis_block *block = layout->blocks[seq][stretch.to];
 
-        if (box->page && page && box->page != page && stretch.size >= full / 4)
+        if (block->page && page && block->page != page && stretch.size >= full / 4)
             break;
-        if (box->page && box->page != page)
-            stretch.loose += (box->page->size - box->page->live) / VOID_SHARE;
-        if (!box->page && box->size <= PAGE_BOX_MAX)
-            stretch.loose += box->size;
-        stretch.loose += stretch.to > from ? BOX_HEAD_SIZE : 0;
-        stretch.size += box->size;
-        page = box->page ? box->page : page;
+        if (block->page && block->page != page)
+            stretch.loose += (block->page->size - block->page->live) / VOID_SHARE;
+        if (!block->page && block->size <= PAGE_BLOCK_MAX)
+            stretch.loose += block->size;
+        stretch.loose += stretch.to > from ? BLOCK_HEAD_SIZE + BLOCK_PLACE_SIZE : 0;
+        stretch.size += block->size;
+        page = block->page ? block->page : page;
     }
     return stretch;
 }
 
-/* One box in a new page, in the place of several. */
-static struct redis_box page_make(const struct redis_seq *seq, struct redis_box *boxes,
-                                  uint32_t count, size_t size)
+/* Returns one block in a new chunk, with the entries of several. */
+static struct redis_block *page_make(const struct redis_call *call, struct redis_block **blocks,
+                                     uint32_t count, size_t size)
 {
-    struct chunk_store *pages = seq->call->edit->chunks;
-    struct redis_page *page = redis_room(seq->call, sizeof *page);
-    uint8_t *name = redis_room(seq->call, CHUNK_NAME_SIZE);
-    struct writer out = writer_over(redis_room(seq->call, size), size);
-    struct redis_box made = {.data = out.data, .page = page, .size = (uint32_t)size};
+    struct chunk_store *chunks = call->edit->chunks;
+    struct redis_page *page = redis_room(call, sizeof *page);
+    struct redis_block *made = redis_room(call, sizeof *made);
+    uint8_t *name = redis_room(call, CHUNK_NAME_SIZE);
+    struct writer out = writer_over(redis_room(call, size), size);
 
-    *page = (struct redis_page){.name = name, .data = out.data, .size = made.size};
-    for (uint32_t i = 0; i < count; i++) {
-        if (redis_seq_has(seq, &boxes[i]))
-            write_bytes(&out, boxes[i].data, boxes[i].size);
-        made.count += boxes[i].count;
+    *made = (struct redis_block){.data = out.data, .page = page, .size = (uint32_t)size};
+    *page = (struct redis_page){.name = name, .data = out.data, .size = made->size};
+    pointer_each (const struct redis_block, block, blocks, count) {
+        write_bytes(&out, block->data, block->size);
+        made->count += block->count;
     }
-    if (!pages->is_missing) /* else nothing comes of the steps */
-        pages->write(pages->context, writer_done(&out), name);
+    if (!chunks->is_missing || call->edit->open) /* otherwise the result is void */
+        chunks->write(chunks->context, writer_done(&out), name);
     return made;
 }
 
-/* Makes pages of a stretch, of about equal size. */
-static void page_renew(struct redis_seq *seq, const struct page_stretch *stretch, size_t full)
+/* Turns a stretch into chunks of about equal size. A block that is not in memory stays as it is. */
+static void page_renew(const struct redis_call *call, struct redis_layout *layout,
+                       const struct page_stretch *stretch, size_t full)
 {
+    const struct redis_seq seq = {.call = call};
+    struct redis_block **blocks = layout->blocks[stretch->seq];
     size_t goal = stretch->size / ((stretch->size + full - 1) / full);
-    uint32_t made = stretch->from;
+    uint32_t made = stretch->from, *count = &layout->counts[stretch->seq];
 
     for (uint32_t from = made, to; from < stretch->to; from = to) {
-        size_t size = seq->boxes[from].size;
+        bool is_loaded = redis_seq_has(&seq, blocks[from]);
+        size_t size = blocks[from]->size;
 
-        for (to = from + 1; to < stretch->to && size + seq->boxes[to].size / 2 <= goal; to++)
-            size += seq->boxes[to].size;
-        seq->boxes[made++] = to == from + 1 && page_is_whole(&seq->boxes[from])
-                                 ? seq->boxes[from]
-                                 : page_make(seq, seq->boxes + from, to - from, size);
+        for (to = from + 1; is_loaded && to < stretch->to && size + blocks[to]->size / 2 <= goal &&
+                            redis_seq_has(&seq, blocks[to]);
+             to++)
+            size += blocks[to]->size;
+        blocks[made++] = !is_loaded || (to == from + 1 && page_is_whole(blocks[from]))
+                             ? blocks[from]
+                             : page_make(call, blocks + from, to - from, size);
     }
-    memmove(seq->boxes + made, seq->boxes + stretch->to,
-            (seq->box_count - stretch->to) * sizeof *seq->boxes);
-    seq->box_count -= stretch->to - made;
+    memmove(blocks + made, blocks + stretch->to,
+            (*count - stretch->to) * sizeof(struct redis_block *));
+    *count -= stretch->to - made;
 }
 
-/* Chooses those that have most loose bytes, until `over` of them are chosen. */
-static void page_choose(struct page_stretch *all, uint32_t count, size_t over)
+/* Chooses the stretches with the most loose bytes, until these add up to `wanted`. If they add up
+ * to `needed`, it also stops when it has chosen enough to rewrite. */
+static void page_choose(struct page_stretch *all, uint32_t count, size_t wanted, size_t needed)
 {
-    for (size_t chosen = 0; chosen < over;) {
+    size_t rewritten = 0;
+
+    for (size_t chosen = 0; chosen < wanted && (chosen < needed || rewritten < REWRITE_MAX);) {
         struct page_stretch *most = NULL;
 
         for (uint32_t i = 0; i < count; i++)
@@ -181,34 +244,37 @@ static void page_choose(struct page_stretch *all, uint32_t count, size_t over)
         ensure(most);
         most->is_chosen = true;
         chosen += most->loose;
+        rewritten += most->size > most->loose ? most->size - most->loose : 0;
     }
 }
 
-bool redis_pages_make(const struct redis_call *call, struct redis_parts *parts)
+void redis_pages_make(const struct redis_call *call, struct redis_layout *layout)
 {
-    size_t inline_max = call->edit->chunks->inline_max, paged = redis_pages_count(parts), loose = 0;
+    size_t inline_max = call->edit->chunks->inline_max, loose = 0, paged, most, full, body;
     size_t least = call->edit->chunks->has_deltas ? LOOSE_PAGES_DELTAS : LOOSE_PAGES;
-    size_t most = inline_max * (paged > least ? paged : least) / LOOSE_SHARE;
-    size_t full = paged < PAGE_FULL_MAX / PAGE_GROWS ? paged * PAGE_GROWS : PAGE_FULL_MAX;
     struct page_stretch *all;
-    uint32_t count = 0, room = 0;
+    uint32_t count = 0;
 
-    for (uint32_t i = 0; i < parts->count; i++)
-        room += parts->seqs[i].box_count;
-    all = redis_room(call, room * sizeof *all);
+    redis_layout_list_pages(call, layout);
+    paged = layout->page_count;
+    most = inline_max * (paged > least ? paged : least) / LOOSE_SHARE;
+    full = paged < PAGE_FULL_MAX / PAGE_GROWS ? paged * PAGE_GROWS : PAGE_FULL_MAX;
     full = full > 2 * inline_max ? full : 2 * inline_max;
     full = full > PAGE_FULL_MIN ? full : PAGE_FULL_MIN;
-    for (uint32_t i = 0; i < parts->count; i++)
-        for (uint32_t from = 0; from < parts->seqs[i].box_count; from = all[count++].to) {
-            all[count] = page_stretch(&parts->seqs[i], from, full);
-            all[count].seq = i;
+    for (uint32_t i = 0; i < layout->parts->count; i++)
+        count += layout->counts[i];
+    all = redis_room(call, count * sizeof *all);
+    count = 0;
+    for (uint32_t i = 0; i < layout->parts->count; i++)
+        for (uint32_t from = 0; from < layout->counts[i]; from = all[count++].to) {
+            all[count] = page_stretch(layout, i, from, full);
             loose += all[count].loose;
         }
     if (loose <= (paged > 0 ? most : inline_max))
-        return false;
-    page_choose(all, count, loose - most);
-    while (count-- > 0) /* from behind, for boxes move */
+        return;
+    body = loose + paged * (PAGE_HEAD_SIZE + BLOCK_HEAD_SIZE + BLOCK_PLACE_SIZE);
+    page_choose(all, count, loose - most, body > BODY_SIZE_MAX ? body - BODY_SIZE_MAX : 0);
+    while (count-- > 0) /* backwards, because the later blocks move */
         if (all[count].is_chosen)
-            page_renew(&parts->seqs[all[count].seq], &all[count], full);
-    return true;
+            page_renew(call, layout, &all[count], full);
 }

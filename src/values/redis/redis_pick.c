@@ -10,11 +10,12 @@
  * of COUNT 5000 to Lua's unpack, which takes fewer than 8,000 values. */
 #define PAGE_LEAST 5000u
 #define PAGE_EXTRA 2000u
-#define CURSOR_BOX_BITS 16u /* 53 in all: some clients hold cursors in doubles */
+#define PIECE_END 2048u        /* bytes among whose entries a call chooses its last one */
+#define CURSOR_OFFSET_BITS 16u /* 53 in all: some clients hold cursors in doubles */
 #define CURSOR_SIZE_BITS 8u
 #define CURSOR_HASH_BITS 29u
 #define CURSOR_PREFIX_MAX ((1u << CURSOR_SIZE_BITS) - 1)
-#define CURSOR_FAR (8u << 20) /* bytes around its box in which its entry is looked for */
+#define CURSOR_FAR (8u << 20) /* bytes around its offset in which its entry is searched */
 
 /* By the rules of strtoul: nothing is 0. */
 static bool pick_cursor(struct slice text, uint64_t *cursor)
@@ -53,29 +54,39 @@ static bool pick_options(struct redis_call *call, struct slice *match, int64_t *
     return true;
 }
 
-/* A cursor names the prefix at which the scan continues: hash | size | box, where size 0 means a
- * whole key. No peer has to remember it. Any entry that has the prefix reveals it again, and a call
- * ends where that prefix is shortest, so that many entries have it. If all of them are removed, the
- * scan restarts: Redis allows duplicates, but no omissions. */
-static uint64_t pick_cursor_of(uint32_t box, struct slice key, size_t size)
+/* A cursor names the prefix at which the scan continues: hash | size | offset, where size 0 means
+ * a whole key. No peer has to remember it. Any entry that has the prefix reveals it again, and a
+ * call ends where that prefix is shortest, so that many entries have it. If all of them are
+ * removed, the scan restarts: Redis allows duplicates, but no omissions. */
+static uint64_t pick_cursor_of(uint64_t offset, struct slice key, size_t size)
 {
     uint64_t hash = hash_xxh64(0, key.data, size > 0 ? size : key.size) >> (64 - CURSOR_HASH_BITS);
 
-    return ((hash ? hash : 1) << CURSOR_SIZE_BITS | size) << CURSOR_BOX_BITS |
-           (box & ((1u << CURSOR_BOX_BITS) - 1));
+    return ((hash ? hash : 1) << CURSOR_SIZE_BITS | size) << CURSOR_OFFSET_BITS |
+           (offset & ((1u << CURSOR_OFFSET_BITS) - 1));
 }
 
-/* Looks for the cursor's prefix in a box, and sets `at` to the first entry that has it. */
-static bool pick_is_in(const struct redis_seq *seq, uint32_t box, uint64_t cursor,
+/* Returns the bytes that one unit of a cursor's offset stands for. */
+static uint64_t pick_unit(const struct redis_seq *seq)
+{
+    uint64_t unit = 4096;
+
+    while (seq->tree->all.size / unit >> CURSOR_OFFSET_BITS)
+        unit *= 2;
+    return unit;
+}
+
+/* Looks for the cursor's prefix in a block, and sets `at` to the first entry that has it. */
+static bool pick_is_in(const struct redis_seq *seq, struct redis_block *block, uint64_t cursor,
                        struct redis_at *at)
 {
-    size_t size = cursor >> CURSOR_BOX_BITS & CURSOR_PREFIX_MAX;
+    size_t size = cursor >> CURSOR_OFFSET_BITS & CURSOR_PREFIX_MAX;
 
-    if (!redis_seq_has(seq, &seq->boxes[box]))
+    if (!redis_seq_has(seq, block))
         return false;
-    for (*at = (struct redis_at){.box = box};
-         at->index < seq->boxes[box].count && redis_seq_read(seq, at); redis_seq_next(seq, at)) {
-        if (at->key.size < size || pick_cursor_of((uint32_t)cursor, at->key, size) != cursor)
+    for (*at = (struct redis_at){.block = block};
+         at->index < block->count && redis_seq_read(seq, at); redis_seq_next(seq, at)) {
+        if (at->key.size < size || pick_cursor_of(cursor, at->key, size) != cursor)
             continue;
         if (size > 0)
             (void)redis_seq_find(seq, slice_of(at->key.data, size), at);
@@ -84,30 +95,42 @@ static bool pick_is_in(const struct redis_seq *seq, uint32_t box, uint64_t curso
     return false;
 }
 
-/* Returns how many entries from `at` on a call covers: those before the box `end`, and those in it
- * up to the first that shares the fewest bytes with its predecessor. Sets `cursor` to that one.
- * After `enough` entries, it looks for such an entry without waiting for that box. */
-static uint64_t pick_stop(const struct redis_seq *seq, struct redis_at at, uint32_t end,
-                          uint64_t enough, uint64_t *cursor)
+/* Returns how many entries from `at` on a call covers, and sets `cursor` to the next one. That is
+ * the entry near the end of the call's share that has the fewest bytes in common with its
+ * predecessor. */
+static uint64_t pick_stop(const struct redis_seq *seq, struct redis_at at, uint64_t wanted,
+                          uint64_t *cursor)
 {
+    uint64_t count = 0, stop = 0, least = 0, most = 0, size = 0, end_size = 0;
+    uint64_t enough = wanted > PAGE_LEAST ? wanted : PAGE_LEAST;
+    const struct redis_block *block = at.block ? at.block : seq->tree->first;
     struct slice before = SLICE_NONE;
     size_t shortest = SIZE_MAX;
-    uint64_t count = 0, stop = 0;
 
+    for (; block && size < PIECE_MOST && (size < PIECE_LEAST || least < wanted);
+         block = block->next) {
+        size += block->size;
+        least += block->count;
+    }
+    for (most = least -= at.index; block && end_size < PIECE_END; block = block->next) {
+        end_size += block->size;
+        most += block->count;
+    }
+    least = least < enough ? least : enough;
+    most = most < enough + PAGE_EXTRA + 1 ? most : enough + PAGE_EXTRA + 1;
     *cursor = 0;
-    for (;
-         redis_seq_read(seq, &at) && ((at.box <= end && count <= enough + PAGE_EXTRA) || stop == 0);
-         redis_seq_next(seq, &at)) {
-        bool may_stop = at.box >= end || count >= enough;
+    for (; redis_seq_read(seq, &at) && (count < most || stop == 0); redis_seq_next(seq, &at)) {
         size_t same = 0;
 
-        while (may_stop && same < before.size && same < at.key.size &&
+        while (count >= least && same < before.size && same < at.key.size &&
                before.data[same] == at.key.data[same])
             same++;
-        if (may_stop && count > 0 && same < shortest) {
+        if (count >= least && count > 0 && same < shortest) {
             shortest = same;
             stop = count;
-            *cursor = pick_cursor_of(at.box, at.key, same < CURSOR_PREFIX_MAX ? same + 1 : 0);
+            *cursor =
+                pick_cursor_of((redis_tree_position(at.block).size + at.offset) / pick_unit(seq),
+                               at.key, same < CURSOR_PREFIX_MAX ? same + 1 : 0);
         }
         before = at.key;
         count++;
@@ -115,24 +138,28 @@ static uint64_t pick_stop(const struct redis_seq *seq, struct redis_at at, uint3
     return stop > 0 ? stop : count;
 }
 
+/* Searches the blocks on both sides of the cursor's offset. */
 static struct redis_at pick_resume(const struct redis_seq *seq, uint64_t cursor)
 {
     const struct chunk_store *pages = seq->call->edit->chunks;
-    uint32_t was = cursor & ((1u << CURSOR_BOX_BITS) - 1);
+    uint64_t offset = (cursor & ((1u << CURSOR_OFFSET_BITS) - 1)) * pick_unit(seq);
+    struct redis_block *after = redis_tree_find(seq->tree, offset, true, &(struct redis_extent){0});
+    struct redis_block *before = after ? after->previous : seq->tree->last;
     size_t size = 0;
     struct redis_at at;
 
-    was = was < seq->box_count ? was : seq->box_count - 1;
-    for (uint32_t i = 0; cursor > 0 && i < 2 * seq->box_count && size < CURSOR_FAR; i++) {
-        uint32_t box = i % 2 ? was + i / 2 + 1 : was - i / 2;
+    for (uint32_t i = 0; cursor > 0 && (before || after) && size < CURSOR_FAR; i++) {
+        struct redis_block *block = after && (i % 2 == 0 || !before) ? after : before;
 
-        if (box >= seq->box_count)
-            continue;
-        if (pick_is_in(seq, box, cursor, &at))
+        if (pick_is_in(seq, block, cursor, &at))
             return at;
         if (pages && pages->is_missing && (i & (i + 1)) == 0)
-            break; /* twice as far when they are here */
-        size += seq->boxes[box].size;
+            break; /* the next attempt searches twice as far */
+        size += block->size;
+        if (block == after)
+            after = block->next;
+        else
+            before = block->previous;
     }
     return (struct redis_at){0};
 }
@@ -145,11 +172,10 @@ void redis_scan(struct redis_call *call, enum redis_type type,
     struct redis_at from, at;
     struct redis_parts parts;
     const struct redis_seq *seq = &parts.seqs[0];
-    uint64_t cursor, count = 0, size = 0, covered;
-    int64_t wanted = 10, looks = 0;
+    uint64_t cursor, count = 0, covered;
+    int64_t wanted = 10;
     uint8_t room[REDIS_NUMBER_ROOM];
     bool omits_items = !tell;
-    uint32_t end;
 
     if (!pick_cursor(call->args[2], &cursor)) {
         reply_error(call, "ERR invalid cursor");
@@ -159,14 +185,7 @@ void redis_scan(struct redis_call *call, enum redis_type type,
         (seq->count > 0 && !pick_options(call, &match, &wanted, &omits_items)))
         return;
     from = pick_resume(seq, cursor);
-    for (end = from.box;
-         end < seq->box_count && size < PIECE_MOST && (size < PIECE_LEAST || looks < wanted);
-         end++) {
-        size += seq->boxes[end].size;
-        looks += seq->boxes[end].count;
-    }
-    covered =
-        pick_stop(seq, from, end, wanted > PAGE_LEAST ? (uint64_t)wanted : PAGE_LEAST, &cursor);
+    covered = pick_stop(seq, from, (uint64_t)wanted, &cursor);
     at = from;
     if (match.size <= KEY_SIZE_MAX)
         glob_read(&pattern, match);

@@ -76,51 +76,86 @@ bool redis_is(struct redis_call *call, enum redis_type type);
  * replied. */
 uint8_t *redis_own_text(struct redis_call *call, uint64_t size, struct slice *text);
 
-/* --- redis_page.c: where boxes of large sequences lie */
+/* --- redis_page.c: the chunks that hold the blocks of large sequences */
 struct redis_page {
-    const uint8_t *name, *data; /* no data: it was not read yet */
+    const uint8_t *name, *data; /* `data` is NULL until the chunk is read */
     uint32_t size;
-    uint32_t live, place; /* redis_pages_count's: bytes in use, and its place in the list */
-    bool is_missing;      /* it was asked for, and is not at hand */
+    uint32_t live, place;    /* while a value is encoded: the bytes in use, and its index */
+    bool is_missing;         /* it was requested, and is not in memory */
+    struct value_open *open; /* which keeps `data` between steps, or NULL */
 };
 struct redis_shelf {
     struct redis_page *pages;
     uint32_t count;
 };
 
-/* --- redis_seq.c: entries in an order, each a key and a value */
-struct redis_box {
-    const uint8_t *data;     /* NULL: nobody has looked into its page yet */
-    struct redis_page *page; /* which has just these bytes, behind `from`; NULL: none */
+/* --- redis_tree.c: the blocks of a sequence */
+/* A number of entries and their bytes. As a position, it describes the entries before it. */
+struct redis_extent {
+    uint64_t count, size;
+};
+/* Consecutive entries of a sequence. */
+struct redis_block {
+    const uint8_t *data;     /* NULL: its chunk has not been read yet */
+    struct redis_page *page; /* the chunk that has these bytes at `from`; NULL: it is inline */
     uint32_t from;
     uint32_t size, count;
-    uint32_t room;                /* 0: the bytes are another's, and are copied before a change */
-    uint32_t start_room, *starts; /* where each entry begins; NULL: nobody has looked */
+    uint32_t capacity; /* 0: the bytes are borrowed, and are copied before a change */
+    /* Entry i begins at starts[i] - starts[0]. NULL: the block has not been indexed yet. */
+    uint32_t *starts, start_capacity;
+    uint32_t priority;
+    struct redis_extent left; /* of the subtree child[0] */
+    struct redis_block *child[2], *parent, *previous, *next;
 };
+struct redis_tree {
+    struct redis_block *root, *first, *last;
+    struct redis_extent all;
+    uint64_t encoded_size;   /* of its blocks */
+    struct value_open *open; /* which supplies the memory and records the changes, or NULL */
+    uint32_t block_count, inserted;
+    uint8_t number; /* of the sequence in that value */
+};
+#define BLOCK_HEAD_SIZE 8u      /* bytes of an encoded block, apart from its entries */
+#define BLOCK_PLACE_SIZE 8u     /* bytes that stand for the entries of a block in a chunk */
+#define BLOCK_PAGED 0x80000000u /* in the count of such a block */
+#define PAGE_HEAD_SIZE (CHUNK_NAME_SIZE + 4u)
+/* Fills an empty tree with an array of blocks. */
+void redis_tree_build(struct redis_tree *tree, struct redis_block *blocks, uint32_t count);
+/* Adds a block after another one, or at the start if that is NULL. */
+void redis_tree_insert(struct redis_tree *tree, struct redis_block *previous,
+                       struct redis_block *block);
+void redis_tree_remove(struct redis_tree *tree, struct redis_block *block);
+/* Sets the count and the size of a block that is in a tree. */
+void redis_tree_resize(struct redis_tree *tree, struct redis_block *block, uint32_t count,
+                       uint32_t size);
+/* Returns the position of a block. */
+struct redis_extent redis_tree_position(const struct redis_block *block);
+/* Returns the block with the entry `wanted`, or with that byte if `is_offset` is set, and sets its
+ * position. Returns NULL beyond the end. */
+struct redis_block *redis_tree_find(const struct redis_tree *tree, uint64_t wanted, bool is_offset,
+                                    struct redis_extent *position);
+
+/* --- redis_seq.c: a sequence of entries, each of which has a key and an item */
 struct redis_seq {
     const struct redis_call *call;
-    struct redis_box *boxes;
-    uint32_t box_count, box_room;
-    uint32_t partings; /* of boxes in pages, since it was opened */
-    uint64_t count;    /* entries */
+    struct redis_tree *tree;
+    uint64_t count; /* entries */
 };
-/* A place between entries; the one behind it is `key` and `item` after redis_seq_read. */
+/* A position between entries. Zero is the start. redis_seq_read sets `key` and `item`. */
 struct redis_at {
-    uint32_t box, index, offset;
+    struct redis_block *block;
+    uint32_t index, offset;
     struct slice key, item;
 };
-/* redis_seq_open begins with encoded entries, SLICE_NONE: with none; `shelf` has their pages, NULL:
- * they have none. redis_seq_size and redis_seq_write encode them. */
-bool redis_seq_open(struct redis_seq *seq, const struct redis_call *call, struct slice bytes,
-                    const struct redis_shelf *shelf);
-/* redis_seq_is_sound looks at every entry, of bytes from outside: they have no pages. */
+/* Fills the empty tree of a sequence with encoded blocks. `shelf` has their chunks, or is NULL.
+ * Returns false if they are malformed. */
+bool redis_seq_decode(struct redis_seq *seq, struct slice bytes, const struct redis_shelf *shelf);
+/* Checks every entry of a sequence from outside, which must have no chunks. */
 bool redis_seq_is_sound(const struct redis_seq *seq);
-size_t redis_seq_size(const struct redis_seq *seq);
-void redis_seq_write(const struct redis_seq *seq, struct writer *out);
-/* redis_seq_has tells whether the bytes of a box are here. redis_seq_whole has none lie in a page.
- */
-bool redis_seq_has(const struct redis_seq *seq, struct redis_box *box);
-void redis_seq_whole(struct redis_seq *seq);
+/* Returns whether the bytes of a block are in memory, and requests them otherwise. */
+bool redis_seq_has(const struct redis_seq *seq, struct redis_block *block);
+/* Returns the position after the last entry. */
+struct redis_at redis_seq_end(const struct redis_seq *seq);
 /* redis_seq_read looks at the entry behind a place; false: it is the end. redis_seq_next goes
  * beyond it. redis_seq_back goes before the entry in front of a place, and reads it; false: it is
  * the beginning. */
@@ -149,6 +184,14 @@ void redis_seq_replace(struct redis_seq *seq, struct redis_at *at, struct slice 
 bool redis_seq_put(struct redis_seq *seq, struct slice key, struct slice item);
 bool redis_seq_drop(struct redis_seq *seq, struct slice key);
 
+/* These change a sequence at a position whose byte offset is known, so they read no chunk, and they
+ * record nothing. They return false if the position or the extent does not fit the sequence. The
+ * entries to insert are those of `block`, which may be in a chunk. */
+bool redis_seq_insert_at(struct redis_seq *seq, struct redis_extent position,
+                         const struct redis_block *block);
+bool redis_seq_remove_at(struct redis_seq *seq, struct redis_extent position,
+                         struct redis_extent removed);
+
 /* --- redis_value.c: a collection is a few sequences */
 #define REDIS_SEQS_MAX 4u
 struct redis_parts {
@@ -163,6 +206,7 @@ struct redis_value {
     struct redis_parts parts; /* as the last command has left it; count 0: nobody took it apart */
     uint64_t expires;         /* wall ms, 0: never */
     uint64_t revision;
+    struct value_open **open; /* where the collection of a key stays open, or NULL */
     bool is_changed;
     bool has_expired_fields; /* they were removed here, but that is no change yet */
     bool was_absent;         /* a command has found no value, so the present one is new */
@@ -170,6 +214,20 @@ struct redis_value {
     uint64_t expired_fields; /* how many were removed because of their expiry */
     uint64_t visits;         /* entries that were read: the work of a script's command */
 };
+/* Decodes a collection into `parts`, whose trees must be empty. An empty body is an empty one. */
+bool redis_parts_decode(const struct redis_call *call, struct slice body,
+                        struct redis_parts *parts);
+/* Returns an empty collection that uses an array of redis_tree_count(type) zeroed trees. */
+struct redis_parts redis_parts_new(const struct redis_call *call, enum redis_type type,
+                                   struct redis_tree *trees);
+uint32_t redis_tree_count(enum redis_type type);
+/* Sets the earliest expiry of a hash, which decides how many sequences are stored. */
+void redis_parts_set_expiry(struct redis_parts *parts, uint64_t expiry);
+/* Returns a body that has only the type, expiry and weight of a collection, and a number that
+ * distinguishes it from the other summaries of that key. It is never stored. */
+struct slice redis_summary(const struct redis_call *call, const struct redis_parts *parts,
+                           uint64_t number);
+bool redis_is_summary(struct slice body);
 /* redis_is_sound tells whether bytes from outside are a value of a type. */
 bool redis_is_sound(const struct redis_call *call, enum redis_type type, struct slice body);
 /* redis_open takes the value apart; false: WRONGTYPE is replied. Who changes the parts has to call
@@ -177,24 +235,46 @@ bool redis_is_sound(const struct redis_call *call, enum redis_type type, struct 
  * unless it is a stream. */
 bool redis_open(struct redis_call *call, enum redis_type type, struct redis_parts *parts);
 void redis_close(struct redis_call *call, struct redis_parts *parts);
-/* redis_body returns the bytes of a value. redis_shut has the value be nothing but those, so that a
- * copy of it stays as it is. */
+/* Returns the encoded value. */
 struct slice redis_body(const struct redis_call *call, const struct redis_value *value);
-void redis_shut(struct redis_call *call);
-/* redis_page has the boxes of a large value lie in pages. */
-void redis_page(struct redis_call *call);
+/* Encodes the changed value of a key, and moves entries into chunks if the body would be large. */
+struct slice redis_body_to_store(struct redis_call *call);
 
 /* --- redis_page.c */
-/* redis_shelf_read reads the list of pages, redis_page_data one of them; NULL: it is not at hand.
- */
+/* The blocks of a collection that is being encoded. */
+struct redis_layout {
+    const struct redis_parts *parts;
+    struct redis_block **blocks[REDIS_SEQS_MAX];
+    uint32_t counts[REDIS_SEQS_MAX];
+    struct redis_page **pages; /* after redis_layout_list_pages */
+    uint32_t page_count;
+    bool is_inlined; /* the blocks in chunks are encoded like the others */
+};
+/* Reads the list of chunks. */
 void redis_shelf_read(const struct redis_call *call, struct reader *in, struct redis_shelf *shelf);
+/* Returns the contents of a chunk, or NULL if it is not in memory. */
 const uint8_t *redis_page_data(const struct redis_call *call, struct redis_page *page);
-/* redis_pages_count counts the pages that are in use, before redis_pages_write lists them. */
-uint32_t redis_pages_count(struct redis_parts *parts);
-size_t redis_pages_size(uint32_t count);
-void redis_pages_write(const struct redis_parts *parts, struct writer *out);
-/* redis_pages_make makes pages of boxes, if enough lie in the value. False: it does not. */
-bool redis_pages_make(const struct redis_call *call, struct redis_parts *parts);
+struct redis_layout redis_layout_of(const struct redis_call *call, const struct redis_parts *parts);
+/* Lists the chunks in the order of their first blocks, and counts their bytes in use. */
+void redis_layout_list_pages(const struct redis_call *call, struct redis_layout *layout);
+/* Moves blocks into new chunks if too many bytes are inline. That changes only the layout. */
+void redis_pages_make(const struct redis_call *call, struct redis_layout *layout);
+struct slice redis_layout_encode(const struct redis_call *call, struct redis_layout *layout);
+
+/* --- redis_open_value.c and redis_change.c. redis_open_value.h has the rest. */
+/* Returns uncleared memory that lives until the value is stored or closed. */
+void *redis_open_alloc(struct value_open *open, size_t size);
+/* Returns a copy of a chunk that lives as long as the open value uses it. */
+const uint8_t *redis_open_keep_page(struct redis_page *page, struct slice bytes);
+/* Replaces the open value of a call by the collection in its body, or by an empty one. */
+bool redis_change_reset(const struct redis_call *call, enum redis_type type,
+                        struct redis_parts *parts);
+/* Record a change to a sequence of an open value: an entry that was inserted, and a part of a block
+ * that is about to be removed. */
+void redis_change_inserted(const struct redis_seq *seq, struct redis_extent position,
+                           struct slice entry);
+void redis_change_removing(const struct redis_seq *seq, struct redis_extent position,
+                           const struct redis_block *part);
 
 /* --- redis_key.c */
 /* redis_dump serializes a value that is encoded and has no chunks. redis_tell_dump replies with any

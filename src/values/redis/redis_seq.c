@@ -1,43 +1,25 @@
-/* redis_seq.c: entries in an order, in boxes of a few KB:
+/* redis_seq.c: a sequence of entries, in blocks of a few KB. It is encoded as:
  *
- *   boxes u32 | boxes x (entries u32 | size u32) | the boxes
- *   entry     key size varint | item size varint | key | item
+ *   blocks u32 | blocks x (entries u32 | size u32) | the blocks
+ *   entry      key size varint | item size varint | key | item
  *
- * A change copies one box, finding a place looks at the first key of some boxes and into one. In
- * the entries of a map the keys rise; those of a list have none, and are found by counting. A box
- * is never empty, and two neighbours that are small become one.
+ * The keys of a map ascend. The entries of a list have no keys, and are found by their rank. A
+ * block is never empty, and two small neighbours are joined.
  *
- * Of a large sequence most entries lie in pages beside the value (redis_page.c): the highest bit of
- * `entries` is set, and in the place of the box is where (page u32 | from u32). A change leaves
- * them there. It parts the box, and what is new goes between the parts:
+ * Most entries of a large sequence are in chunks (redis_page.c). The count of such a block has
+ * BLOCK_PAGED set, and chunk u32 | offset u32 stands for its bytes. As in a piece table, a change
+ * only splits the block, and new entries are inline between the parts:
  *
- *   [a b c d e f]   insert x, remove e    [a b] x [c d] [f]      [ ]: in the page
+ *   [a b c d e f]   insert x, remove e    [a b] x [c d] [f]      [ ]: in the chunk
  */
 #include "redis_room.h"
 
-#define BOX_FULL 4096u      /* bytes; more than that are cut in two */
-#define BOX_FULL_MAX 65536u /* the same of very many boxes */
-#define BOX_GROWS 5u        /* for each box there is */
-#define PARTINGS_MAX 64u    /* of boxes in pages; for more changes at once they are copied */
-#define BOX_TAIL 64u        /* entries that are split off a large box in a page */
-#define BOX_PAGED 0x80000000u
+#define BLOCK_FULL 4096u /* bytes, above which an inline block is split */
+#define BLOCK_TAIL 64u   /* entries that are split off a large block in a chunk */
 #define ENTRY_LEAST 2u
-#define HEAD_SIZE 4u
-#define BOX_SIZE 8u
-#define BOX_PLACE_SIZE 8u
 #define VARINT_MAX 5u
 
 /* --- entries */
-
-static size_t entry_put_size(uint8_t *into, size_t size)
-{
-    size_t at = 0;
-
-    for (; size > 127; size >>= 7)
-        into[at++] = (uint8_t)(size | 128);
-    into[at++] = (uint8_t)size;
-    return at;
-}
 
 static const uint8_t *entry_size(const uint8_t *at, const uint8_t *end, uint32_t *size)
 {
@@ -70,482 +52,462 @@ static inline const uint8_t *entry_read(const uint8_t *at, const uint8_t *end, s
     return at + key_size + item_size;
 }
 
-/* --- boxes */
+/* --- blocks */
 
-static uint32_t seq_full(const struct redis_seq *seq)
+static void *seq_alloc(const struct redis_seq *seq, size_t size)
 {
-    uint32_t full =
-        seq->box_count < BOX_FULL_MAX / BOX_GROWS ? BOX_GROWS * seq->box_count : BOX_FULL_MAX;
-
-    return full > BOX_FULL ? full : BOX_FULL;
+    return seq->tree->open ? redis_open_alloc(seq->tree->open, size) : redis_room(seq->call, size);
 }
 
-bool redis_seq_has(const struct redis_seq *seq, struct redis_box *box)
+bool redis_seq_has(const struct redis_seq *seq, struct redis_block *block)
 {
     const uint8_t *data;
 
-    if (box->data || !box->page)
+    if (block->data || !block->page)
         return true;
-    data = redis_page_data(seq->call, box->page);
-    box->data = data ? data + box->from : NULL;
+    data = redis_page_data(seq->call, block->page);
+    block->data = data ? data + block->from : NULL;
     return data != NULL;
 }
 
-/* Entries can only be read forwards. So a box that is looked into is read once, and where they
- * begin is kept, and goes along with changes. NULL: its page is missing. */
-static const uint32_t *seq_starts(const struct redis_seq *seq, struct redis_box *box)
+/* Entries can only be read forwards. So a block is scanned once for their offsets, and changes keep
+ * those up to date. False: its chunk is missing. */
+static bool seq_index(const struct redis_seq *seq, struct redis_block *block)
 {
     const uint8_t *at, *end;
     struct slice key, item;
 
-    if (box->starts || !redis_seq_has(seq, box))
-        return box->starts;
-    box->start_room = box->count + box->count / 2 + 4;
-    box->starts = redis_room(seq->call, box->start_room * sizeof *box->starts);
-    at = box->data;
-    end = at + box->size;
-    for (uint32_t i = 0; i < box->count; i++) {
-        box->starts[i] = (uint32_t)(at - box->data);
+    if (block->starts || !redis_seq_has(seq, block))
+        return block->starts != NULL;
+    block->start_capacity = block->count + (block->page ? 0 : block->count / 2 + 4);
+    block->starts = seq_alloc(seq, block->start_capacity * sizeof *block->starts);
+    at = block->data;
+    end = at + block->size;
+    for (uint32_t i = 0; i < block->count; i++) {
+        block->starts[i] = (uint32_t)(at - block->data);
         at = entry_read(at, end, &key, &item);
         at = at ? at : end;
     }
-    return box->starts;
-}
-
-/* --- as bytes */
-
-/* Reads where a box lies. */
-static bool seq_place(struct redis_box *box, struct reader *in, const struct redis_shelf *shelf)
-{
-    uint32_t place = read_u32(in);
-
-    box->from = read_u32(in);
-    if (place >= shelf->count || box->from > shelf->pages[place].size ||
-        box->size > shelf->pages[place].size - box->from)
-        return false;
-    box->page = &shelf->pages[place];
     return true;
 }
 
-bool redis_seq_open(struct redis_seq *seq, const struct redis_call *call, struct slice bytes,
-                    const struct redis_shelf *shelf)
+/* Returns the position before an entry of a block, or after its last one. */
+static struct redis_at seq_at(const struct redis_seq *seq, struct redis_block *block,
+                              uint32_t index)
 {
-    struct reader in = reader_over(bytes), boxes = in;
+    struct redis_at at = {.block = block, .index = index, .offset = index ? block->size : 0};
 
-    *seq = (struct redis_seq){.call = call};
-    if (bytes.size == 0)
-        return true;
-    seq->box_count = read_u32(&in);
-    if (seq->box_count > bytes.size / BOX_SIZE)
+    if (index > 0 && index < block->count && seq_index(seq, block))
+        at.offset = block->starts[index] - block->starts[0];
+    return at;
+}
+
+/* --- decoding */
+
+static bool seq_decode_place(struct redis_block *block, struct reader *in,
+                             const struct redis_shelf *shelf)
+{
+    uint32_t place = read_u32(in);
+
+    block->from = read_u32(in);
+    if (place >= shelf->count || block->from > shelf->pages[place].size ||
+        block->size > shelf->pages[place].size - block->from)
         return false;
-    seq->box_room = seq->box_count + 2;
-    seq->boxes = redis_room(call, seq->box_room * sizeof *seq->boxes);
-    (void)read_slice(&boxes, HEAD_SIZE + (size_t)seq->box_count * BOX_SIZE);
-    for (uint32_t i = 0; i < seq->box_count; i++) {
-        uint32_t count = read_u32(&in), size = read_u32(&in);
-        struct redis_box *box = &seq->boxes[i];
+    block->page = &shelf->pages[place];
+    return true;
+}
 
-        *box = (struct redis_box){.count = count & ~BOX_PAGED, .size = size};
-        if (box->count == 0 || box->count > size / ENTRY_LEAST)
+bool redis_seq_decode(struct redis_seq *seq, struct slice bytes, const struct redis_shelf *shelf)
+{
+    struct reader heads = reader_over(bytes), in;
+    uint32_t count = read_u32(&heads);
+    struct redis_block *blocks;
+
+    if (count > bytes.size / BLOCK_HEAD_SIZE || bytes.size == 0)
+        return bytes.size == 0;
+    in = heads;
+    (void)read_slice(&in, (size_t)count * BLOCK_HEAD_SIZE);
+    blocks = seq_alloc(seq, count * sizeof *blocks);
+    array_each (struct redis_block, block, blocks, count) {
+        uint32_t entries = read_u32(&heads), size = read_u32(&heads);
+
+        *block = (struct redis_block){.count = entries & ~BLOCK_PAGED, .size = size};
+        if (block->count == 0 || block->count > size / ENTRY_LEAST)
             return false;
-        if (!(count & BOX_PAGED))
-            box->data = read_slice(&boxes, size).data;
-        else if (!shelf || !seq_place(box, &boxes, shelf))
+        if (!(entries & BLOCK_PAGED))
+            block->data = read_slice(&in, size).data;
+        else if (!shelf || !seq_decode_place(block, &in, shelf))
             return false;
-        seq->count += box->count;
     }
-    return reader_is_done(&boxes);
+    if (!reader_is_done(&in))
+        return false;
+    redis_tree_build(seq->tree, blocks, count);
+    seq->count = seq->tree->all.count;
+    return true;
 }
 
 bool redis_seq_is_sound(const struct redis_seq *seq)
 {
-    array_each (const struct redis_box, box, seq->boxes, seq->box_count) {
-        const uint8_t *at = box->data, *end = box->data + box->size;
+    for (const struct redis_block *block = seq->tree->first; block; block = block->next) {
+        const uint8_t *at = block->data, *end = block->data + block->size;
         struct slice key, item;
 
-        for (uint32_t k = 0; k < box->count && at && !box->page; k++)
+        for (uint32_t k = 0; k < block->count && at && !block->page; k++)
             at = entry_read(at, end, &key, &item);
-        if (at != end || box->count == 0 || box->page)
+        if (at != end || block->count == 0 || block->page)
             return false;
     }
     return true;
 }
 
-size_t redis_seq_size(const struct redis_seq *seq)
-{
-    size_t size = HEAD_SIZE;
+/* --- positions */
 
-    for (uint32_t i = 0; i < seq->box_count; i++)
-        size += BOX_SIZE + (seq->boxes[i].page ? BOX_PLACE_SIZE : seq->boxes[i].size);
-    return size;
+struct redis_at redis_seq_end(const struct redis_seq *seq)
+{
+    struct redis_block *last = seq->tree->last;
+
+    return last ? seq_at(seq, last, last->count) : (struct redis_at){0};
 }
 
-void redis_seq_write(const struct redis_seq *seq, struct writer *out)
+/* Moves a position to the block of the next entry. False: it is the end. */
+static bool seq_enter(const struct redis_seq *seq, struct redis_at *at)
 {
-    write_u32(out, seq->box_count);
-    for (uint32_t i = 0; i < seq->box_count; i++) {
-        write_u32(out, seq->boxes[i].count | (seq->boxes[i].page ? BOX_PAGED : 0));
-        write_u32(out, seq->boxes[i].size);
-    }
-    for (uint32_t i = 0; i < seq->box_count; i++)
-        if (seq->boxes[i].page) {
-            write_u32(out, seq->boxes[i].page->place);
-            write_u32(out, seq->boxes[i].from);
-        } else {
-            write_bytes(out, seq->boxes[i].data, seq->boxes[i].size);
-        }
-}
+    struct redis_block *next = at->block ? at->block->next : seq->tree->first;
 
-void redis_seq_whole(struct redis_seq *seq)
-{
-    for (uint32_t i = 0; i < seq->box_count; i++)
-        if (redis_seq_has(seq, &seq->boxes[i]))
-            seq->boxes[i].page = NULL;
+    if (at->block && at->index < at->block->count)
+        return true;
+    if (next)
+        *at = (struct redis_at){.block = next};
+    return next != NULL;
 }
-
-/* --- places */
 
 bool redis_seq_read(const struct redis_seq *seq, struct redis_at *at)
 {
-    const struct redis_box *box;
-
-    while (at->box < seq->box_count &&
-           (at->index == seq->boxes[at->box].count || !redis_seq_has(seq, &seq->boxes[at->box]))) {
-        at->box++;
-        at->index = at->offset = 0;
+    for (;; *at = seq_at(seq, at->block, at->block->count)) {
+        if (!seq_enter(seq, at))
+            return false;
+        if (redis_seq_has(seq, at->block))
+            break;
     }
-    if (at->box >= seq->box_count)
-        return false;
-    box = &seq->boxes[at->box];
     if (seq->call->value)
         seq->call->value->visits++;
-    return entry_read(box->data + at->offset, box->data + box->size, &at->key, &at->item) != NULL;
-}
-
-/* Goes beyond the entry behind a place; false: there is none. */
-static bool seq_pass(const struct redis_seq *seq, struct redis_at *at)
-{
-    if (!redis_seq_read(seq, at))
-        return false;
-    at->offset = (uint32_t)(at->item.data + at->item.size - seq->boxes[at->box].data);
-    at->index++;
-    return true;
+    return entry_read(at->block->data + at->offset, at->block->data + at->block->size, &at->key,
+                      &at->item) != NULL;
 }
 
 void redis_seq_next(const struct redis_seq *seq, struct redis_at *at)
 {
-    (void)seq_pass(seq, at);
-}
-
-/* The place before an entry of a box, or behind its last one. */
-static struct redis_at seq_place_at(const struct redis_seq *seq, uint32_t number, uint32_t index)
-{
-    struct redis_box *box = &seq->boxes[number];
-    struct redis_at at = {.box = number, .index = index, .offset = index ? box->size : 0};
-
-    if (index > 0 && index < box->count && seq_starts(seq, box))
-        at.offset = box->starts[index];
-    return at;
+    if (!redis_seq_read(seq, at))
+        return;
+    at->offset = (uint32_t)(at->item.data + at->item.size - at->block->data);
+    at->index++;
 }
 
 bool redis_seq_back(const struct redis_seq *seq, struct redis_at *at)
 {
-    if (at->index == 0) {
-        do
-            if (at->box == 0)
-                return false;
-        while (!redis_seq_has(seq, &seq->boxes[--at->box]));
-        at->index = seq->boxes[at->box].count;
+    while (at->block && (at->index == 0 || !redis_seq_has(seq, at->block))) {
+        if (!at->block->previous) {
+            *at = (struct redis_at){0};
+            return false;
+        }
+        *at = seq_at(seq, at->block->previous, at->block->previous->count);
     }
-    *at = seq_place_at(seq, at->box, at->index - 1);
+    if (!at->block)
+        return false;
+    *at = seq_at(seq, at->block, at->index - 1);
     return redis_seq_read(seq, at);
 }
 
 struct redis_at redis_seq_nth(const struct redis_seq *seq, uint64_t rank)
 {
-    struct redis_at at = {0};
+    struct redis_extent before;
+    struct redis_block *block = redis_tree_find(seq->tree, rank, false, &before);
 
-    while (at.box < seq->box_count && rank >= seq->boxes[at.box].count)
-        rank -= seq->boxes[at.box++].count;
-    return at.box < seq->box_count ? seq_place_at(seq, at.box, (uint32_t)rank) : at;
+    return block ? seq_at(seq, block, (uint32_t)(rank - before.count)) : redis_seq_end(seq);
+}
+
+static struct redis_extent seq_position(const struct redis_at *at)
+{
+    struct redis_extent before =
+        at->block ? redis_tree_position(at->block) : (struct redis_extent){0};
+
+    return (struct redis_extent){before.count + at->index, before.size + at->offset};
 }
 
 uint64_t redis_seq_rank(const struct redis_seq *seq, const struct redis_at *at)
 {
-    uint64_t rank = at->index;
-
-    for (uint32_t i = 0; i < at->box && i < seq->box_count; i++)
-        rank += seq->boxes[i].count;
-    return rank;
+    (void)seq;
+    return seq_position(at).count;
 }
 
 /* Compares the key of the entry at an offset with another. */
-static int seq_compare(const struct redis_box *box, uint32_t offset, struct slice other)
+static int seq_compare(const struct redis_block *block, uint32_t offset, struct slice other)
 {
     struct slice key, item;
 
-    return entry_read(box->data + offset, box->data + box->size, &key, &item)
+    return entry_read(block->data + offset, block->data + block->size, &key, &item)
                ? slice_compare(key, other)
                : 1;
 }
 
 bool redis_seq_find(const struct redis_seq *seq, struct slice key, struct redis_at *at)
 {
-    uint32_t low = 1, high = seq->box_count, number;
-    const uint32_t *starts;
+    struct redis_block *found = seq->tree->first; /* the last one whose first key is not larger */
+    uint32_t low = 0, high;
 
-    *at = (struct redis_at){0};
-    while (low < high) { /* the last box whose first key is not larger */
-        at->box = (low + high) / 2;
-        if (!redis_seq_has(seq, &seq->boxes[at->box]))
-            return false; /* where to look on stands in it */
-        if (seq_compare(&seq->boxes[at->box], 0, key) <= 0)
-            low = at->box + 1;
-        else
-            high = at->box;
+    for (struct redis_block *block = seq->tree->root; block;) {
+        bool is_before;
+
+        *at = (struct redis_at){.block = block};
+        if (block->previous && !redis_seq_has(seq, block))
+            return false;
+        is_before = !block->previous || seq_compare(block, 0, key) <= 0;
+        found = is_before ? block : found;
+        block = block->child[is_before];
     }
-    at->box = number = low - 1;
-    if (seq->box_count == 0 || !(starts = seq_starts(seq, &seq->boxes[number])))
+    *at = (struct redis_at){.block = found};
+    if (!found || !seq_index(seq, found))
         return false;
-    for (low = 0, high = seq->boxes[number].count; low < high;) {
+    for (high = found->count; low < high;) {
         uint32_t middle = (low + high) / 2;
 
-        if (seq_compare(&seq->boxes[number], starts[middle], key) < 0)
+        if (seq_compare(found, found->starts[middle] - found->starts[0], key) < 0)
             low = middle + 1;
         else
             high = middle;
     }
-    *at = seq_place_at(seq, number, low);
+    *at = seq_at(seq, found, low);
     return redis_seq_read(seq, at) && slice_equal(at->key, key);
 }
 
-/* --- changes */
+/* --- changing blocks */
 
-static void seq_add_box(struct redis_seq *seq, uint32_t index, struct redis_box box)
+static struct redis_block *seq_add(const struct redis_seq *seq, struct redis_block *previous,
+                                   const struct redis_block *model)
 {
-    if (seq->box_count == seq->box_room) {
-        uint32_t room = 2 * seq->box_room + 2;
-        struct redis_box *boxes = redis_room(seq->call, room * sizeof *boxes);
+    struct redis_block *block = seq_alloc(seq, sizeof *block);
 
-        if (seq->box_count > 0)
-            memcpy(boxes, seq->boxes, seq->box_count * sizeof *boxes);
-        seq->boxes = boxes;
-        seq->box_room = room;
+    *block = *model;
+    redis_tree_insert(seq->tree, previous, block);
+    return block;
+}
+
+/* Returns the bytes of an inline block for writing, with capacity for `more`. */
+static uint8_t *seq_own(const struct redis_seq *seq, struct redis_block *block, size_t more)
+{
+    size_t size = block->size + more;
+
+    if (size > block->capacity || block->capacity == 0) {
+        size_t capacity = size < BLOCK_FULL / 2 ? 2 * size + 64 : size + size / 4;
+        uint8_t *data = seq_alloc(seq, capacity);
+
+        if (block->size > 0)
+            memcpy(data, block->data, block->size);
+        block->data = data;
+        block->capacity = (uint32_t)capacity;
     }
-    memmove(seq->boxes + index + 1, seq->boxes + index,
-            (seq->box_count - index) * sizeof *seq->boxes);
-    seq->boxes[index] = box;
-    seq->box_count++;
+    return (uint8_t *)(uintptr_t)block->data;
 }
 
-static void seq_drop_boxes(struct redis_seq *seq, uint32_t index, uint32_t count)
+/* Returns the part of a block after a position. It shares the bytes and the index. */
+static struct redis_block seq_rest(const struct redis_at *at)
 {
-    seq->box_count -= count;
-    memmove(seq->boxes + index, seq->boxes + index + count,
-            (seq->box_count - index) * sizeof *seq->boxes);
+    const struct redis_block *block = at->block;
+
+    return (struct redis_block){
+        .data = block->data ? block->data + at->offset : NULL,
+        .page = block->page,
+        .from = block->from + at->offset,
+        .size = block->size - at->offset,
+        .count = block->count - at->index,
+        .capacity = block->capacity > at->offset ? block->capacity - at->offset : 0,
+        .starts = block->starts ? block->starts + at->index : NULL,
+        .start_capacity = block->starts ? block->start_capacity - at->index : 0};
 }
 
-/* The bytes of a box with room for `more`, which may be changed. */
-static uint8_t *seq_own(struct redis_seq *seq, struct redis_box *box, size_t more)
+/* Splits a block at a position inside it, and returns the second part. */
+static struct redis_block *seq_split(const struct redis_seq *seq, const struct redis_at *at)
 {
-    size_t size = box->size + more;
+    struct redis_block *block = at->block, rest = seq_rest(at);
 
-    box->page = NULL;
-    if (size > box->room || box->room == 0) {
-        size_t room = size < BOX_FULL / 2 ? 2 * size + 64 : size + size / 4;
-        uint8_t *data = redis_room(seq->call, room);
-
-        if (box->size > 0)
-            memcpy(data, box->data, box->size);
-        box->data = data;
-        box->room = (uint32_t)room;
-    }
-    return (uint8_t *)(uintptr_t)box->data;
+    block->capacity = block->capacity > 0 ? at->offset : 0;
+    block->start_capacity = at->index;
+    redis_tree_resize(seq->tree, block, at->index, at->offset);
+    return seq_add(seq, block, &rest);
 }
 
-/* Makes two boxes of one, at a place inside of it. Their bytes stay where they are. */
-static void seq_part(struct redis_seq *seq, const struct redis_at *at)
+/* Splits a block so that a position is between two, and returns the first of them, or NULL. */
+static struct redis_block *seq_split_before(const struct redis_seq *seq, const struct redis_at *at)
 {
-    struct redis_box *box = &seq->boxes[at->box];
-    struct redis_box rest = {.data = box->data + at->offset,
-                             .page = box->page,
-                             .from = box->from + at->offset,
-                             .size = box->size - at->offset,
-                             .count = box->count - at->index};
-
-    box->size = at->offset;
-    box->count = at->index;
-    box->room = box->room < at->offset ? box->room : at->offset;
-    seq_add_box(seq, at->box + 1, rest);
+    if (at->index > 0 && at->index < at->block->count)
+        (void)seq_split(seq, at);
+    return at->index > 0 || !at->block ? at->block : at->block->previous;
 }
 
-/* Makes a place in a page one between two boxes. False: its box is to be copied instead. */
-static bool seq_open_at(struct redis_seq *seq, struct redis_at *at)
+/* Joins the small inline blocks near a change. */
+static void seq_join(const struct redis_seq *seq, struct redis_at *at)
 {
-    struct redis_box *box = &seq->boxes[at->box];
+    struct redis_block *block = at->block;
+    unsigned left = 2; /* pairs */
 
-    if (!box->page)
-        return false;
-    if (at->index > 0 && at->index < box->count) {
-        if (seq->partings == PARTINGS_MAX || !redis_seq_has(seq, box))
-            return false;
-        seq->partings++;
-        seq_part(seq, at);
-    }
-    *at = (struct redis_at){.box = at->box + (at->index > 0)};
-    return true;
-}
+    for (; block && left < 4 && block->previous; left++)
+        block = block->previous;
+    while (block && block->next && left > 0) {
+        struct redis_block *next = block->next;
+        uint32_t count = block->count + next->count, size = block->size + next->size;
 
-/* Makes a place between two boxes one in a box of the value. */
-static void seq_step_in(struct redis_seq *seq, struct redis_at *at)
-{
-    const struct redis_box *before = at->box > 0 ? &seq->boxes[at->box - 1] : NULL;
-
-    if (before && !before->page)
-        *at = (struct redis_at){.box = at->box - 1, .index = before->count, .offset = before->size};
-    else if (at->box == seq->box_count || seq->boxes[at->box].page)
-        seq_add_box(seq, at->box, (struct redis_box){0});
-}
-
-/* Makes one box of two that are small, near the place of a change. */
-static void seq_join(struct redis_seq *seq, struct redis_at *at)
-{
-    for (uint32_t i = at->box > 2 ? at->box - 2 : 0; i <= at->box + 1 && i + 1 < seq->box_count;) {
-        struct redis_box *box = &seq->boxes[i], *next = box + 1;
-
-        if (box->size + next->size > seq_full(seq) / 2 || box->page || next->page) {
-            i++;
+        left--;
+        if (size > BLOCK_FULL / 2 || block->page || next->page) {
+            block = next;
             continue;
         }
-        if (at->box == i + 1) {
-            at->index += box->count;
-            at->offset += box->size;
-        }
-        at->box -= at->box > i;
-        memcpy(seq_own(seq, box, next->size) + box->size, next->data, next->size);
-        box->size += next->size;
-        box->count += next->count;
-        box->starts = NULL;
-        seq_drop_boxes(seq, i + 1, 1);
+        if (at->block == next)
+            *at = (struct redis_at){.block = block,
+                                    .index = block->count + at->index,
+                                    .offset = block->size + at->offset};
+        memcpy(seq_own(seq, block, next->size) + block->size, next->data, next->size);
+        block->starts = NULL;
+        redis_tree_remove(seq->tree, next);
+        redis_tree_resize(seq->tree, block, count, size);
     }
 }
 
-/* Cuts a box that has grown too large, in the middle, or beside the end that it grows at. */
-static void seq_cut(struct redis_seq *seq, struct redis_at *at)
+/* Splits a block that has grown too large: in the middle, or next to the end at which it grows. */
+static void seq_cut(const struct redis_seq *seq, struct redis_at *at)
 {
-    struct redis_box *box = &seq->boxes[at->box];
-    struct redis_at cut = {.box = at->box};
-    uint32_t goal = at->index == box->count - 1 ? box->size : at->index == 0 ? 0 : box->size / 2;
+    struct redis_block *block = at->block, *rest;
+    uint32_t goal = at->index == block->count - 1 ? block->size : at->index ? block->size / 2 : 0;
+    struct redis_at cut;
 
-    if (box->size <= seq_full(seq) || box->count < 2)
+    if (block->size <= BLOCK_FULL || block->count < 2)
         return;
-    while (seq_pass(seq, &cut) && cut.offset < goal && cut.index < box->count - 1)
-        continue;
-    seq_part(seq, &cut);
+    cut = seq_at(seq, block, 1);
+    while (cut.offset < goal && cut.index < block->count - 1)
+        cut = seq_at(seq, block, cut.index + 1);
+    rest = seq_split(seq, &cut);
     if (at->index >= cut.index)
         *at = (struct redis_at){
-            .box = at->box + 1, .index = at->index - cut.index, .offset = at->offset - cut.offset};
+            .block = rest, .index = at->index - cut.index, .offset = at->offset - cut.offset};
     seq_join(seq, at);
 }
+
+/* Inserts `count` entries of `size` bytes at a position, which is then before them, and returns
+ * where to write them. seq_cut must follow. */
+static uint8_t *seq_make_gap(struct redis_seq *seq, struct redis_at *at, uint32_t count,
+                             uint32_t size)
+{
+    struct redis_block *block = at->block;
+    uint8_t *data;
+
+    if (!block || block->page) {
+        struct redis_block *before = seq_split_before(seq, at);
+        struct redis_block *after = before ? before->next : seq->tree->first;
+
+        block = before && !before->page ? before
+                : after && !after->page ? after
+                                        : seq_add(seq, before, &(struct redis_block){0});
+        *at = seq_at(seq, block, block == before ? block->count : 0);
+    }
+    data = seq_own(seq, block, size) + at->offset;
+    memmove(data + size, data, block->size - at->offset);
+    if (count > 1 || block->count == block->start_capacity)
+        block->starts = NULL;
+    for (uint32_t i = block->count; block->starts && i > at->index; i--)
+        block->starts[i] = block->starts[i - 1] + size;
+    if (block->starts)
+        block->starts[at->index] = block->starts[0] + at->offset;
+    redis_tree_resize(seq->tree, block, block->count + count, block->size + size);
+    seq->count += count;
+    return data;
+}
+
+/* Removes `count` entries of `size` bytes from one block. */
+static void seq_take(struct redis_seq *seq, struct redis_at *at, uint32_t count, uint32_t size)
+{
+    struct redis_block *block = at->block;
+
+    seq->count -= count;
+    if (count == block->count) {
+        *at = block->previous ? seq_at(seq, block->previous, block->previous->count)
+                              : (struct redis_at){.block = block->next};
+        redis_tree_remove(seq->tree, block);
+        return;
+    }
+    if (block->page && at->index > 0 && at->index + count < block->count)
+        *at = (struct redis_at){.block = block = seq_split(seq, at)};
+    if (at->index == 0) { /* the other entries stay where they are */
+        struct redis_block rest =
+            seq_rest(&(struct redis_at){.block = block, .index = count, .offset = size});
+
+        block->data = rest.data;
+        block->from = rest.from;
+        block->capacity = rest.capacity;
+        block->starts = rest.starts;
+        block->start_capacity = rest.start_capacity;
+    } else if (at->index + count < block->count) {
+        uint8_t *data = seq_own(seq, block, 0) + at->offset;
+
+        memmove(data, data + size, block->size - at->offset - size);
+        for (uint32_t i = at->index; block->starts && i + count < block->count; i++)
+            block->starts[i] = block->starts[i + count] - size;
+    }
+    redis_tree_resize(seq->tree, block, block->count - count, block->size - size);
+}
+
+/* --- changes by commands */
 
 void redis_seq_insert(struct redis_seq *seq, struct redis_at *at, struct slice key,
                       struct slice item)
 {
-    uint8_t head[2 * VARINT_MAX], *data;
-    size_t head_size = entry_put_size(head, key.size), size;
-    struct redis_box *box;
+    struct writer head = writer_local(2 * VARINT_MAX), out;
+    size_t size;
 
-    head_size += entry_put_size(head + head_size, item.size);
-    size = head_size + key.size + item.size;
-    if (at->box == seq->box_count || seq_open_at(seq, at))
-        seq_step_in(seq, at);
-    box = &seq->boxes[at->box];
-    if (!redis_seq_has(seq, box))
+    if (at->index > 0 && at->index < at->block->count && !redis_seq_has(seq, at->block))
         return;
-    data = seq_own(seq, box, size);
-    memmove(data + at->offset + size, data + at->offset, box->size - at->offset);
-    data += at->offset;
-    memcpy(data, head, head_size);
-    if (key.size > 0)
-        memcpy(data + head_size, key.data, key.size);
-    if (item.size > 0)
-        memcpy(data + head_size + key.size, item.data, item.size);
-    if (box->count == box->start_room)
-        box->starts = NULL;
-    for (uint32_t i = box->count; box->starts && i > at->index; i--)
-        box->starts[i] = box->starts[i - 1] + (uint32_t)size;
-    if (box->starts)
-        box->starts[at->index] = at->offset;
-    box->size += (uint32_t)size;
-    box->count++;
-    seq->count++;
+    write_varint(&head, key.size);
+    write_varint(&head, item.size);
+    size = head.size + key.size + item.size;
+    out = writer_over(seq_make_gap(seq, at, 1, (uint32_t)size), size);
+    write_slice(&out, writer_done(&head));
+    write_slice(&out, key);
+    write_slice(&out, item);
+    if (seq->tree->open)
+        redis_change_inserted(seq, seq_position(at), writer_done(&out));
     seq_cut(seq, at);
 }
 
-/* Takes entries behind a place out of its box, as many as there are and not all. */
-static uint32_t seq_take(struct redis_seq *seq, const struct redis_at *at, uint64_t count)
+/* Finding the last entry of a block takes a scan of the block. Before that entry is removed from a
+ * large block in a chunk, the end is split off, so that the next pops find a short one. */
+static void seq_split_tail(const struct redis_seq *seq, struct redis_at *at)
 {
-    struct redis_box *box = &seq->boxes[at->box];
-    struct redis_at end = *at;
-    uint32_t size, taken;
-
-    while (end.index < box->count && end.index - at->index < count && seq_pass(seq, &end))
-        continue;
-    taken = end.index - at->index;
-    size = end.offset - at->offset;
-    if (at->offset == 0) { /* the rest is where it was, also in a page */
-        box->data += size;
-        box->from += size;
-        box->room -= box->room > size ? size : box->room;
-    } else if (end.offset < box->size) {
-        uint8_t *data = seq_own(seq, box, 0);
-
-        memmove(data + at->offset, data + end.offset, box->size - end.offset);
-    }
-    box->size -= size;
-    box->count -= taken;
-    for (uint32_t i = at->index; box->starts && i < box->count; i++)
-        box->starts[i] = box->starts[i + taken] - size;
-    seq->count -= taken;
-    return taken;
-}
-
-/* Finding the last entry of a box takes a pass over the box. Before that entry is removed from a
- * large box in a page, the end of the box is split off, so that the next pops find a short one. */
-static void seq_split_tail(struct redis_seq *seq, struct redis_at *at)
-{
-    const struct redis_box *box = &seq->boxes[at->box];
+    struct redis_block *block = at->block;
     struct redis_at cut;
 
-    if (!box->page || at->index + 1 != box->count || at->index <= 2 * BOX_TAIL)
+    if (block->next || !block->page || !block->data || at->index + 1 != block->count ||
+        at->index <= 2 * BLOCK_TAIL)
         return;
-    cut = seq_place_at(seq, at->box, at->index - BOX_TAIL);
-    seq_part(seq, &cut);
-    *at =
-        (struct redis_at){.box = at->box + 1, .index = BOX_TAIL, .offset = at->offset - cut.offset};
+    cut = seq_at(seq, block, at->index - BLOCK_TAIL);
+    *at = (struct redis_at){
+        .block = seq_split(seq, &cut), .index = BLOCK_TAIL, .offset = at->offset - cut.offset};
 }
 
 void redis_seq_remove_many(struct redis_seq *seq, struct redis_at *at, uint64_t count)
 {
-    while (count > 0 && redis_seq_read(seq, at)) {
-        uint32_t boxes = 0;
+    while (count > 0 && seq_enter(seq, at)) {
+        struct redis_block part;
 
-        if (at->box + 1 == seq->box_count)
-            seq_split_tail(seq, at);
-        if (count < seq->boxes[at->box].count - at->index)
-            (void)seq_open_at(seq, at);
-        for (; at->index == 0 && at->box + boxes < seq->box_count; boxes++) {
-            const struct redis_box *box = &seq->boxes[at->box + boxes];
-
-            if (count < box->count)
-                break;
-            count -= box->count;
-            seq->count -= box->count;
+        if ((at->index > 0 || count < at->block->count) && !redis_seq_has(seq, at->block))
+            break;
+        seq_split_tail(seq, at);
+        part = seq_rest(at);
+        if (count < part.count) {
+            part.count = (uint32_t)count;
+            part.size = seq_at(seq, at->block, at->index + part.count).offset - at->offset;
         }
-        if (boxes > 0)
-            seq_drop_boxes(seq, at->box, boxes);
-        else
-            count -= seq_take(seq, at, count);
+        if (seq->tree->open)
+            redis_change_removing(seq, seq_position(at), &part);
+        seq_take(seq, at, part.count, part.size);
+        count -= part.count;
     }
     seq_join(seq, at);
 }
@@ -560,11 +522,10 @@ void redis_seq_replace(struct redis_seq *seq, struct redis_at *at, struct slice 
     struct slice key;
 
     if (!redis_seq_read(seq, at))
-        return; /* its page is missing */
+        return; /* its chunk is missing */
     key = at->key;
-    if (key.size > 0) { /* it lies in what is changed */
+    if (key.size > 0) /* the removal may overwrite it */
         key.data = memcpy(redis_room(seq->call, key.size), key.data, key.size);
-    }
     redis_seq_remove(seq, at);
     redis_seq_insert(seq, at, key, item);
 }
@@ -589,4 +550,77 @@ bool redis_seq_drop(struct redis_seq *seq, struct slice key)
     if (is_there)
         redis_seq_remove(seq, &at);
     return is_there;
+}
+
+/* --- changes at known offsets */
+
+/* Returns whether `count` entries can take `size` bytes. */
+static bool seq_can_fill(uint64_t count, uint64_t size)
+{
+    return count > 0 ? count <= size / ENTRY_LEAST : size == 0;
+}
+
+/* Sets `at` to a position in a block, if an entry can begin there. */
+static bool seq_check(const struct redis_seq *seq, struct redis_block *block,
+                      struct redis_extent inside, struct redis_at *at)
+{
+    *at = (struct redis_at){
+        .block = block, .index = (uint32_t)inside.count, .offset = (uint32_t)inside.size};
+    return inside.size <= block->size && seq_can_fill(inside.count, inside.size) &&
+           seq_can_fill(block->count - inside.count, block->size - inside.size) &&
+           (!block->data || seq_at(seq, block, at->index).offset == at->offset);
+}
+
+static bool seq_locate(const struct redis_seq *seq, struct redis_extent position,
+                       struct redis_at *at)
+{
+    struct redis_extent before;
+    struct redis_block *block = redis_tree_find(seq->tree, position.count, false, &before);
+
+    *at = redis_seq_end(seq);
+    if (!block)
+        return position.count == seq->tree->all.count && position.size == seq->tree->all.size;
+    return seq_check(
+        seq, block,
+        (struct redis_extent){position.count - before.count, position.size - before.size}, at);
+}
+
+bool redis_seq_insert_at(struct redis_seq *seq, struct redis_extent position,
+                         const struct redis_block *block)
+{
+    struct redis_at at;
+
+    if (block->count == 0 || !seq_can_fill(block->count, block->size) ||
+        !seq_locate(seq, position, &at))
+        return false;
+    if (block->page) {
+        (void)seq_add(seq, seq_split_before(seq, &at), block);
+    } else {
+        memcpy(seq_make_gap(seq, &at, block->count, block->size), block->data, block->size);
+        seq_cut(seq, &at);
+    }
+    return true;
+}
+
+bool redis_seq_remove_at(struct redis_seq *seq, struct redis_extent position,
+                         struct redis_extent removed)
+{
+    struct redis_at at, end;
+
+    if (!seq_locate(seq, position, &at))
+        return false;
+    while (removed.count > 0 && seq_enter(seq, &at)) {
+        struct redis_extent until = {at.block->count, at.block->size};
+
+        if (removed.count < until.count - at.index)
+            until = (struct redis_extent){at.index + removed.count, at.offset + removed.size};
+        if (!seq_check(seq, at.block, until, &end) || end.offset < at.offset ||
+            !seq_can_fill(end.index - at.index, end.offset - at.offset))
+            return false;
+        removed.count -= end.index - at.index;
+        removed.size -= end.offset - at.offset;
+        seq_take(seq, &at, end.index - at.index, end.offset - at.offset);
+    }
+    seq_join(seq, &at);
+    return removed.count == 0 && removed.size == 0;
 }

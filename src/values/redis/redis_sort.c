@@ -130,7 +130,7 @@ static void sort_tell(struct redis_call *call, const struct sort *sort, uint64_t
         reply_list(call, count);
     for (uint64_t i = from; i < from + count; i++) {
         uint64_t at = sort->is_down ? sort->count - 1 - i : i;
-        struct redis_at end = {.box = seq->box_count};
+        struct redis_at end = redis_seq_end(seq);
 
         if (sort->is_value)
             redis_seq_insert(seq, &end, SLICE_NONE, sort->elements[at].element);

@@ -108,7 +108,7 @@ stream_id stream_first(const struct stream *stream)
 stream_id stream_top(const struct stream *stream)
 {
     const struct redis_seq *seq = &stream->parts.seqs[STREAM_ENTRIES];
-    struct redis_at at = {.box = seq->box_count};
+    struct redis_at at = redis_seq_end(seq);
 
     return redis_seq_back(seq, &at) ? stream_key_id(at.key) : 0;
 }
@@ -116,7 +116,7 @@ stream_id stream_top(const struct stream *stream)
 void stream_add(struct stream *stream, stream_id id, struct slice item)
 {
     struct redis_seq *seq = &stream->parts.seqs[STREAM_ENTRIES];
-    struct redis_at at = {.box = seq->box_count};
+    struct redis_at at = redis_seq_end(seq);
     uint8_t room[STREAM_KEY_SIZE];
     struct slice key = stream_key(room, 0, id);
 

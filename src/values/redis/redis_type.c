@@ -1,5 +1,6 @@
 /* redis_type.c: Redis values as a value type of strong keys (value_type.h). */
 #include "program/redis_run.h"
+#include "redis_open_value.h"
 
 static struct redis_edit type_edit(const struct value_call *call)
 {
@@ -11,6 +12,7 @@ static struct redis_edit type_edit(const struct value_call *call)
                                .events = call->events,
                                .was_absent = call->was_absent,
                                .expired_fields = call->expired_parts,
+                               .open = call->open,
                                .alloc = call->alloc,
                                .context = call->context};
 }
@@ -33,6 +35,20 @@ static enum status type_inline_chunks(const struct value_call *call, struct slic
     return redis_inline_chunks(&edit, body, size_max);
 }
 
+static bool type_replay(const struct value_call *call, struct slice changes, struct slice *body)
+{
+    struct redis_edit edit = type_edit(call);
+
+    return redis_change_replay(&edit, changes, body);
+}
+
+static struct slice type_encode(const struct value_call *call, struct slice summary)
+{
+    struct redis_edit edit = type_edit(call);
+
+    return redis_is_summary(summary) ? redis_open_encode(&edit) : summary;
+}
+
 const struct value_ops redis_value_type = {.kind = CRDT_REDIS,
                                            .is_valid = redis_steps_are_valid,
                                            .is_read_only = redis_steps_only_read,
@@ -46,4 +62,13 @@ const struct value_ops redis_value_type = {.kind = CRDT_REDIS,
                                            .has_chunks = redis_has_chunks,
                                            .list_chunks = redis_list_chunks,
                                            .inline_chunks = type_inline_chunks,
+                                           .savepoint = redis_change_savepoint,
+                                           .rollback = redis_change_rollback,
+                                           .changes = redis_change_pending,
+                                           .commit = redis_change_commit,
+                                           .replay = type_replay,
+                                           .encode = type_encode,
+                                           .encoded_size = redis_open_encoded_size,
+                                           .memory = redis_open_memory,
+                                           .close = redis_open_close,
                                            .free_cache = redis_cache_delete};

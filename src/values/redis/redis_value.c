@@ -6,11 +6,18 @@
  * (redis_zset.c), a stream four (redis_stream.h). A hash with expiring fields has three
  * (redis_hash_expiry.c), and begins with REDIS_EXPIRING_HASH | earliest expiry u64.
  *
- * It is taken apart for the first command that looks into it, and put together behind the last: a
- * step costs what it changes, however many there are. */
+ * It is decoded for the first command that reads it, and encoded after the last one, unless it
+ * stays open (redis_open_value.c). Its body is then a summary:
+ *
+ *   REDIS_SUMMARY | earliest expiry u64 | weight u64 | type u8 | number u64 */
 #include "op.h"
 #include "redis_stream.h"
 #include "redis_zset.h"
+
+#define REDIS_SUMMARY 0xFFu
+#define SUMMARY_SIZE 26u
+#define SUMMARY_WEIGHT_AT 9u
+#define SUMMARY_TYPE_AT 17u
 
 void *redis_room(const struct redis_call *call, size_t size)
 {
@@ -83,9 +90,30 @@ bool redis_is(struct redis_call *call, enum redis_type type)
 static const uint8_t VALUE_SEQS[REDIS_TYPES] = {
     [REDIS_LIST] = 1, [REDIS_SET] = 1, [REDIS_HASH] = 1, [REDIS_ZSET] = 2, [REDIS_STREAM] = 4};
 
+bool redis_is_summary(struct slice body)
+{
+    return body.size == SUMMARY_SIZE && body.data[0] == REDIS_SUMMARY;
+}
+
+struct slice redis_summary(const struct redis_call *call, const struct redis_parts *parts,
+                           uint64_t number)
+{
+    struct writer out = writer_over(redis_room(call, SUMMARY_SIZE), SUMMARY_SIZE);
+    uint64_t weight = 0;
+
+    for (uint32_t i = 0; i < parts->count; i++)
+        weight += parts->seqs[i].tree->all.size;
+    write_u8(&out, REDIS_SUMMARY);
+    write_u64(&out, parts->next_expiry);
+    write_u64(&out, weight);
+    write_u8(&out, (uint8_t)parts->type);
+    write_u64(&out, number);
+    return writer_done(&out);
+}
+
 enum redis_type redis_type_of(struct slice body)
 {
-    uint8_t type = body.size > 0 ? body.data[0] : REDIS_NONE;
+    uint8_t type = body.size > 0 ? body.data[redis_is_summary(body) ? SUMMARY_TYPE_AT : 0] : 0;
 
     return type == REDIS_EXPIRING_HASH ? REDIS_HASH
            : type < REDIS_STRING       ? (enum redis_type)type
@@ -94,7 +122,9 @@ enum redis_type redis_type_of(struct slice body)
 
 uint64_t redis_next_expiry(struct slice body)
 {
-    return body.size > 8 && body.data[0] == REDIS_EXPIRING_HASH ? bytes_load_u64(body.data + 1) : 0;
+    return body.size > 8 && (body.data[0] == REDIS_EXPIRING_HASH || redis_is_summary(body))
+               ? bytes_load_u64(body.data + 1)
+               : 0;
 }
 
 /* Skips the bytes before the sequences of a value, and returns how many sequences it has. */
@@ -108,28 +138,57 @@ static uint32_t value_skip_head(struct reader *in)
     return HASH_SEQS;
 }
 
-/* Takes a value apart; SLICE_NONE: an empty one. */
-static bool value_read(const struct redis_call *call, enum redis_type type, struct slice body,
-                       struct redis_parts *parts)
+uint32_t redis_tree_count(enum redis_type type)
+{
+    return type == REDIS_HASH ? HASH_SEQS : VALUE_SEQS[type];
+}
+
+struct redis_parts redis_parts_new(const struct redis_call *call, enum redis_type type,
+                                   struct redis_tree *trees)
+{
+    struct redis_parts parts = {.type = type, .count = VALUE_SEQS[type]};
+
+    for (uint32_t i = 0; i < redis_tree_count(type); i++)
+        parts.seqs[i] = (struct redis_seq){.call = call, .tree = &trees[i]};
+    return parts;
+}
+
+void redis_parts_set_expiry(struct redis_parts *parts, uint64_t expiry)
+{
+    parts->next_expiry = expiry;
+    parts->count = expiry ? HASH_SEQS : VALUE_SEQS[parts->type];
+}
+
+bool redis_parts_decode(const struct redis_call *call, struct slice body, struct redis_parts *parts)
 {
     struct reader in = reader_over(body);
     struct slice seqs[REDIS_SEQS_MAX] = {{0}};
     struct redis_shelf shelf = {0};
-    bool is_good = true;
+    bool is_good = redis_type_of(body) == parts->type && !redis_is_summary(body);
 
-    *parts = (struct redis_parts){.type = type, .count = VALUE_SEQS[type]};
-    if (body.size > 0) {
-        parts->count = value_skip_head(&in);
-        parts->next_expiry = redis_next_expiry(body);
-        is_good = redis_type_of(body) == type;
-    }
-    for (uint32_t i = 0; i < parts->count && body.size > 0; i++)
+    if (body.size == 0 || !is_good)
+        return body.size == 0;
+    parts->count = value_skip_head(&in);
+    parts->next_expiry = redis_next_expiry(body);
+    for (uint32_t i = 0; i < parts->count; i++)
         seqs[i] = read_slice(&in, read_u32(&in));
-    if (reader_left(&in) > 0 && call->edit->chunks)
+    if (reader_left(&in) > 0 && (call->edit->chunks || parts->seqs[0].tree->open))
         redis_shelf_read(call, &in, &shelf);
+    for (uint32_t i = 0; i < shelf.count; i++)
+        shelf.pages[i].open = parts->seqs[0].tree->open;
     for (uint32_t i = 0; i < parts->count && is_good; i++)
-        is_good = redis_seq_open(&parts->seqs[i], call, seqs[i], &shelf);
+        is_good = redis_seq_decode(&parts->seqs[i], seqs[i], &shelf);
     return is_good && reader_is_done(&in);
+}
+
+/* Decodes a collection for the current step. */
+static bool value_read(const struct redis_call *call, enum redis_type type, struct slice body,
+                       struct redis_parts *parts)
+{
+    size_t size = redis_tree_count(type) * sizeof(struct redis_tree);
+
+    *parts = redis_parts_new(call, type, memset(redis_room(call, size), 0, size));
+    return redis_parts_decode(call, body, parts);
 }
 
 /* Returns whether the keys are in strictly ascending order, which every lookup relies on. */
@@ -173,33 +232,17 @@ bool redis_open(struct redis_call *call, enum redis_type type, struct redis_part
         return false;
     if (value->parts.count > 0) {
         *parts = value->parts;
-    } else if (!value_read(call, type, value->body, parts)) {
+    } else if (value->open ? !redis_change_reset(call, type, parts)
+                           : !value_read(call, type, value->body, parts)) {
         return reply_refuse(call, "ERR the value is damaged");
     } else if (value->type != REDIS_NONE) {
         value->parts = *parts;
     }
-    for (uint32_t i = 0; i < REDIS_SEQS_MAX; i++)
+    for (uint32_t i = 0; i < redis_tree_count(type); i++) {
         parts->seqs[i].call = call;
-    return true;
-}
-
-static struct slice value_write(const struct redis_call *call, struct redis_parts *parts)
-{
-    size_t size = (parts->next_expiry ? 9 : 1) + redis_pages_size(redis_pages_count(parts));
-    struct writer out;
-
-    for (uint32_t i = 0; i < parts->count; i++)
-        size += 4 + redis_seq_size(&parts->seqs[i]);
-    out = writer_over(redis_room(call, size), size);
-    write_u8(&out, parts->next_expiry ? REDIS_EXPIRING_HASH : (uint8_t)parts->type);
-    if (parts->next_expiry)
-        write_u64(&out, parts->next_expiry);
-    for (uint32_t i = 0; i < parts->count; i++) {
-        write_u32(&out, (uint32_t)redis_seq_size(&parts->seqs[i]));
-        redis_seq_write(&parts->seqs[i], &out);
+        parts->seqs[i].count = parts->seqs[i].tree->all.count;
     }
-    redis_pages_write(parts, &out);
-    return writer_done(&out);
+    return true;
 }
 
 void redis_close(struct redis_call *call, struct redis_parts *parts)
@@ -208,42 +251,38 @@ void redis_close(struct redis_call *call, struct redis_parts *parts)
         redis_drop(call);
         return;
     }
-    if (parts->type == REDIS_HASH) {
-        parts->next_expiry = hash_first_expiry(parts);
-        parts->count = parts->next_expiry ? HASH_SEQS : 1;
-    }
+    if (parts->type == REDIS_HASH)
+        redis_parts_set_expiry(parts, hash_first_expiry(parts));
     redis_put(call, parts->type, SLICE_NONE);
     call->value->parts = *parts;
 }
 
 struct slice redis_body(const struct redis_call *call, const struct redis_value *value)
 {
-    struct redis_parts parts;
+    struct redis_layout layout;
 
     if (value->body.size > 0 || value->parts.count == 0)
         return value->body;
-    parts = value->parts;
-    return value_write(call, &parts);
+    layout = redis_layout_of(call, &value->parts);
+    return redis_layout_encode(call, &layout);
 }
 
-void redis_shut(struct redis_call *call)
-{
-    call->value->body = redis_body(call, call->value);
-    call->value->parts.count = 0;
-}
+/* --- chunks */
 
-/* --- pages */
-
-void redis_page(struct redis_call *call)
+struct slice redis_body_to_store(struct redis_call *call)
 {
-    const struct chunk_store *pages = call->edit->chunks;
+    const struct chunk_store *chunks = call->edit->chunks;
     struct redis_value *value = call->value;
+    struct redis_layout layout;
     struct redis_parts parts;
 
-    if (pages && value->is_changed && VALUE_SEQS[value->type] > 0 &&
-        (value->body.size == 0 || value->body.size > pages->inline_max) &&
-        redis_open(call, value->type, &parts) && redis_pages_make(call, &parts))
-        redis_close(call, &parts);
+    if (!chunks || VALUE_SEQS[value->type] == 0 ||
+        (value->body.size > 0 && value->body.size <= chunks->inline_max) ||
+        !redis_open(call, value->type, &parts))
+        return redis_body(call, value);
+    layout = redis_layout_of(call, &parts);
+    redis_pages_make(call, &layout);
+    return redis_layout_encode(call, &layout);
 }
 
 void redis_list_chunks(struct slice body, void (*tell)(void *context, const uint8_t *name),
@@ -270,7 +309,7 @@ uint64_t redis_weight(struct slice body)
     uint64_t weight = 0;
 
     if (count == 0)
-        return body.size;
+        return redis_is_summary(body) ? bytes_load_u64(body.data + SUMMARY_WEIGHT_AT) : body.size;
     for (uint32_t i = 0; i < count; i++) {
         struct reader seq = reader_over(read_slice(&in, read_u32(&in)));
 
@@ -299,6 +338,7 @@ bool redis_has_chunks(struct slice body)
 enum status redis_inline_chunks(const struct redis_edit *edit, struct slice *body, size_t most)
 {
     const struct redis_call call = {.edit = edit};
+    struct redis_layout layout;
     struct redis_parts parts;
     size_t size = 0;
 
@@ -307,14 +347,16 @@ enum status redis_inline_chunks(const struct redis_edit *edit, struct slice *bod
     if (!value_read(&call, redis_type_of(*body), *body, &parts))
         return STATUS_CORRUPT;
     for (uint32_t i = 0; i < parts.count; i++)
-        for (uint32_t k = 0; k < parts.seqs[i].box_count; k++)
-            size += parts.seqs[i].boxes[k].size + 8;
+        size += parts.seqs[i].tree->all.size + parts.seqs[i].tree->block_count * BLOCK_HEAD_SIZE;
     if (size > most)
         return STATUS_TOO_LARGE;
     for (uint32_t i = 0; i < parts.count; i++)
-        redis_seq_whole(&parts.seqs[i]);
+        for (struct redis_block *block = parts.seqs[i].tree->first; block; block = block->next)
+            (void)redis_seq_has(&parts.seqs[i], block);
     if (edit->chunks->is_missing)
         return STATUS_COLD;
-    *body = value_write(&call, &parts);
+    layout = redis_layout_of(&call, &parts);
+    layout.is_inlined = true;
+    *body = redis_layout_encode(&call, &layout);
     return STATUS_OK;
 }

@@ -174,14 +174,14 @@ void zset_fill(struct redis_parts *zset, struct zset_entry *entries, uint64_t co
         longest = entries[i].member.size > longest ? entries[i].member.size : longest;
     key = redis_room(zset->seqs[0].call, ZSET_SCORE_SIZE + longest);
     for (uint64_t i = 0; i < count; i++) {
-        struct redis_at end = {.box = zset->seqs[0].box_count};
+        struct redis_at end = redis_seq_end(&zset->seqs[0]);
 
         bytes_store_u64(key, zset_order(entries[i].score));
         redis_seq_insert(&zset->seqs[0], &end, entries[i].member, slice_of(key, ZSET_SCORE_SIZE));
     }
     zset_sort(entries, count);
     for (uint64_t i = 0; i < count; i++) {
-        struct redis_at end = {.box = zset->seqs[1].box_count};
+        struct redis_at end = redis_seq_end(&zset->seqs[1]);
         struct slice member = entries[i].member;
 
         bytes_store_u64(key, zset_order(entries[i].score));

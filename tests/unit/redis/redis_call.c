@@ -2,6 +2,8 @@
 #include "redis_call.h"
 
 #include "edit.h"
+#include "hash.h"
+#include "redis_open_value.h"
 
 #define ROOMS_MAX 65536
 #define REPLY_MAX (1u << 20)
@@ -137,6 +139,80 @@ static void call_read(const struct buffer *answers)
     reply[size - 1] = 0;
 }
 
+/* --- the same steps on an open value */
+
+#define TWIN_WEIGHT_MAX 20000u /* bytes; comparing larger values after each command is slow */
+
+static bool twin_read(void *context, const uint8_t name[CHUNK_NAME_SIZE], struct slice *bytes)
+{
+    (void)context;
+    *bytes = slice_of(pages[bytes_load_u64(name)].bytes, pages[bytes_load_u64(name)].size);
+    return true;
+}
+
+static struct chunk_store twin_chunks = {.read = twin_read};
+
+/* Hashes the entries of a value, whatever its blocks and chunks are. */
+static uint64_t twin_digest(const struct crdt_value *of, struct value_open *open)
+{
+    struct redis_edit edit = {.chunks = &twin_chunks, .alloc = call_room};
+    struct redis_value decoded = {.type = redis_type_of(of->body), .body = of->body};
+    struct redis_call call = {.edit = &edit, .value = &decoded};
+    uint64_t digest = of->expires + redis_next_expiry(of->body);
+    struct redis_parts parts;
+
+    if (of->kind != CRDT_REDIS)
+        return of->kind == CRDT_VALUE ? hash_xxh64(of->expires, of->body.data, of->body.size) : 0;
+    if (open)
+        decoded.body = redis_open_encode(&(struct redis_edit){.open = &open, .alloc = call_room});
+    assert_true(redis_open(&call, decoded.type, &parts));
+    for (uint32_t i = 0; i < parts.count; i++)
+        for (struct redis_at at = {0}; redis_seq_read(&parts.seqs[i], &at);
+             redis_seq_next(&parts.seqs[i], &at))
+            digest = hash_xxh64(hash_xxh64(digest + i, at.key.data, at.key.size), at.item.data,
+                                at.item.size);
+    return digest;
+}
+
+/* Checks that the steps change an open value as they have changed `before` into `object`, that a
+ * rollback undoes that, and that a replay repeats it. */
+static void twin_check(const struct crdt_value *before, const struct dot *dot,
+                       struct redis_edit edit, enum status expected)
+{
+    struct value_open *open = NULL, *replayed = NULL;
+    struct crdt_value result, copy = *before;
+    buffer_auto answers = {.max = REPLY_MAX};
+    static struct crdt_object twin;
+    uint64_t digest = twin_digest(object.values, NULL);
+
+    edit.open = &open;
+    edit.chunks = &twin_chunks;
+    for (unsigned attempt = 0; attempt < 2; attempt++) {
+        redis_change_rollback(open, NULL);
+        if (open && open->parts.count > 0 && before->kind == CRDT_REDIS)
+            assert_int_equal(twin_digest(before, open), twin_digest(before, NULL));
+        crdt_object_clear(&twin);
+        if (before->stamp != 0)
+            assert_int_equal(crdt_object_write(&twin, NULL, before->actor, before->stamp, before),
+                             STATUS_OK);
+        answers.size = 0;
+        assert_int_equal(redis_edit(&twin, dot, &edit, &answers), expected);
+    }
+    result = twin.values[0];
+    if (expected == STATUS_OK && result.kind == CRDT_REDIS) {
+        copy.body = before->kind == CRDT_REDIS ? before->body : SLICE_NONE;
+        assert_true(redis_change_replay(&(struct redis_edit){.open = &replayed, .alloc = call_room},
+                                        redis_change_pending(open), &copy.body));
+        assert_int_equal(twin_digest(&result, replayed), digest);
+        assert_int_equal(redis_weight(result.body), redis_weight(object.values[0].body));
+    }
+    redis_change_commit(open);
+    if (expected == STATUS_OK)
+        assert_int_equal(twin_digest(&result, open), digest);
+    redis_open_close(open);
+    redis_open_close(replayed);
+}
+
 const char *call_exec(void)
 {
     struct dot dot = {CRDT_SHOWN_ACTOR, 10 + ++turn};
@@ -145,13 +221,20 @@ const char *call_exec(void)
                               .wall_ms = call_now,
                               .seed = seed,
                               .alloc = call_room};
+    struct crdt_value before =
+        object.value_count > 0 ? object.values[0] : (struct crdt_value){.kind = CRDT_TOMBSTONE};
     struct buffer answers;
     enum status status;
+    size_t roomed;
 
     assert_true(redis_steps_are_valid(edit.steps));
     buffer_init(&answers, REPLY_MAX);
     while ((status = redis_edit(&object, &dot, &edit, &answers)) == STATUS_COLD)
         answers.size = 0;
+    roomed = call_roomed;
+    if (object.value_count > 0 && redis_weight(before.body) + steps.size < TWIN_WEIGHT_MAX)
+        twin_check(&before, &dot, edit, status);
+    call_roomed = roomed;
     if (status == STATUS_OK) {
         assert_false(redis_steps_only_read(edit.steps));
         call_keep();

@@ -26,6 +26,7 @@ static void *seq_room(void *context, size_t size)
 static const struct redis_edit edit = {.alloc = seq_room};
 static const struct redis_call call = {.edit = &edit};
 static struct redis_seq seq;
+static struct redis_tree tree;
 static struct prng prng;
 static uint8_t noise[ITEM_MAX + 256];
 
@@ -42,13 +43,30 @@ static uint64_t below(uint64_t bound)
     return prng_below(&prng, bound);
 }
 
+static bool decode(struct slice bytes)
+{
+    tree = (struct redis_tree){0};
+    seq = (struct redis_seq){.call = &call, .tree = &tree};
+    return redis_seq_decode(&seq, bytes, NULL);
+}
+
+static struct slice encode(void)
+{
+    struct redis_parts parts = {.type = REDIS_LIST, .count = 1, .seqs = {seq}};
+    struct redis_layout layout = redis_layout_of(&call, &parts);
+    struct slice body = redis_layout_encode(&call, &layout);
+
+    assert_int_equal(body.size, 9 + tree.encoded_size);
+    return slice_of(body.data + 5, body.size - 5);
+}
+
 static void begin(uint64_t seed)
 {
     prng_init(&prng, seed);
     for (size_t i = 0; i < sizeof noise; i++)
         noise[i] = (uint8_t)prng_next(&prng);
     count = 0;
-    assert_true(redis_seq_open(&seq, &call, SLICE_NONE, NULL));
+    assert_true(decode(SLICE_NONE));
 }
 
 static void end(void)
@@ -81,7 +99,7 @@ static void is_entry(const struct redis_at *at, const struct entry *entry, bool 
 /* The sequence has what the model has, read from either end. */
 static void is_same(bool has_keys)
 {
-    struct redis_at at = {0}, back = {.box = seq.box_count};
+    struct redis_at at = {0}, back = redis_seq_end(&seq);
 
     assert_int_equal(seq.count, count);
     for (uint32_t i = 0; i < count; i++) {
@@ -98,21 +116,14 @@ static void is_same(bool has_keys)
 /* Two neighbours are never both small, so that there are few boxes. */
 static void is_tight(void)
 {
-    for (uint32_t i = 0; i + 1 < seq.box_count; i++)
-        assert_true(seq.boxes[i].size + seq.boxes[i + 1].size > 2048);
+    for (const struct redis_block *block = tree.first; block && block->next; block = block->next)
+        assert_true(block->size + block->next->size > 2048);
 }
 
 /* As it is after it was stored and read. */
 static void store(void)
 {
-    size_t size = redis_seq_size(&seq);
-    uint8_t *bytes = seq_room(NULL, size);
-    struct writer out = writer_over(bytes, size);
-
-    redis_seq_write(&seq, &out);
-    assert_false(out.is_full);
-    assert_int_equal(out.size, size);
-    assert_true(redis_seq_open(&seq, &call, slice_of(bytes, size), NULL));
+    assert_true(decode(encode()));
 }
 
 static void model_insert(uint32_t index, struct entry entry)
@@ -190,10 +201,10 @@ TEST(test_removal_backwards)
         begin(seed);
         for (uint32_t i = 0; i < 2000; i++) {
             model_insert(i, draw());
-            at.box = seq.box_count;
+            at = redis_seq_end(&seq);
             redis_seq_insert(&seq, &at, SLICE_NONE, item_of(&model[i]));
         }
-        at = (struct redis_at){.box = seq.box_count};
+        at = redis_seq_end(&seq);
         for (uint32_t i = count; i-- > 0;) {
             assert_true(redis_seq_back(&seq, &at));
             is_entry(&at, &model[i], false);
@@ -263,27 +274,27 @@ TEST(test_few_boxes)
             redis_seq_insert(&seq, &at, slice_of(key, 8), SLICE_NONE);
         }
     assert_int_equal(seq.count, 10000);
-    assert_in_range(seq.box_count, 1, 80);
+    assert_in_range(tree.block_count, 1, 80);
     end();
 }
 
-/* A push onto 100,000 entries copies a box and the list of boxes. */
+/* A push onto 100,000 entries copies one block. */
 TEST(test_cost)
 {
     struct redis_at at = {0};
 
     begin(5);
     for (unsigned i = 0; i < 100000; i++) {
-        at = (struct redis_at){.box = seq.box_count};
+        at = redis_seq_end(&seq);
         redis_seq_insert(&seq, &at, SLICE_NONE, slice_of(noise, 9));
     }
     for (unsigned is_right = 0; is_right < 2; is_right++) {
         store();
         room_size = 0;
-        at = (struct redis_at){.box = is_right ? seq.box_count : 0};
+        at = is_right ? redis_seq_end(&seq) : (struct redis_at){0};
         redis_seq_insert(&seq, &at, SLICE_NONE, slice_of(noise, 9));
         assert_int_equal(seq.count, 100001 + is_right);
-        assert_in_range(room_size, 1, 3 * 4096 + 2 * (seq.box_count + 1) * sizeof *seq.boxes);
+        assert_in_range(room_size, 1, 3 * 4096);
     }
     end();
 }
@@ -292,22 +303,20 @@ TEST(test_cost)
 TEST(test_damage)
 {
     struct redis_at at = {0};
-    struct writer out;
-    uint8_t *whole, *bytes;
+    const uint8_t *whole;
+    uint8_t *bytes;
     size_t size;
 
     begin(3);
     for (unsigned i = 0; i < 1000; i++)
         redis_seq_insert(&seq, &at, SLICE_NONE, slice_of(noise, 9));
-    size = redis_seq_size(&seq);
-    whole = seq_room(NULL, size);
-    out = writer_over(whole, size);
-    redis_seq_write(&seq, &out);
+    size = encode().size;
+    whole = encode().data;
     for (unsigned turn = 0; turn < 3000; turn++) {
         bytes = memcpy(seq_room(NULL, size), whole, size);
         for (unsigned i = 0; i < 3; i++)
             bytes[below(turn % 2 ? size : 40)] = (uint8_t)below(256);
-        if (!redis_seq_open(&seq, &call, slice_of(bytes, below(8) ? size : below(size)), NULL))
+        if (!decode(slice_of(bytes, below(8) ? size : below(size))))
             continue;
         at = redis_seq_nth(&seq, below(1000));
         if (redis_seq_read(&seq, &at))
@@ -315,7 +324,7 @@ TEST(test_damage)
         at = redis_seq_nth(&seq, below(1000));
         if (redis_seq_read(&seq, &at))
             redis_seq_insert(&seq, &at, SLICE_NONE, slice_of(noise, 5000));
-        at = (struct redis_at){.box = seq.box_count};
+        at = redis_seq_end(&seq);
         while (redis_seq_back(&seq, &at))
             continue;
     }
