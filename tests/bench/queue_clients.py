@@ -1,9 +1,11 @@
 """Runs the programs in queues/ for queues.py, and measures their progress."""
+import csv
 import os
 import signal
 import subprocess
 import tempfile
 import time
+import urllib.parse
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -24,6 +26,7 @@ class ClientError(Exception):
 class Rate:
     per_second: float
     cpu_us: float  # of all servers together, for each unit
+    p99_ms: float | None = None
 
 
 @dataclass
@@ -104,3 +107,18 @@ class Client:
         """The requests so far of a client that prints their times."""
         lines = map(str.split, self.output.read_text().split("\n")[:-1])
         return [Request(float(start), float(end), done == "1") for start, end, done in lines]
+
+
+def redis_benchmark(target: Target, count: int, options: list[str]) -> Rate:
+    """Sends `count` requests from 50 connections of redis-benchmark."""
+    url = urllib.parse.urlsplit(target.urls[0])
+    cpu = target.cpu_seconds()
+    result = subprocess.run(
+        ["redis-benchmark", "-p", str(url.port), "-a", url.password or "", "--dbnum", url.path[1:],
+         "-c", "50", "-n", str(count), "--csv", *options],
+        capture_output=True, text=True, check=False)
+    rows = list(csv.DictReader(result.stdout.splitlines()))
+    if result.returncode or not rows:
+        raise ClientError(f"redis-benchmark {' '.join(options)[:60]}: {result.stderr.strip()}")
+    return Rate(float(rows[0]["rps"]), 1e6 * (target.cpu_seconds() - cpu) / count,
+                float(rows[0]["p99_latency_ms"]))

@@ -9,7 +9,11 @@ from dataclasses import dataclass
 
 from cluster import Cluster, port_range
 
-DATABASES = (1, 2, 3)
+DATABASES = (1, 2, 3, 4)
+HISTORY = os.environ.get("HISTORY", "1d")
+# The settings that `gossamer app add` gives a Redis database.
+SETTINGS = ["conflict=strong",
+            *([] if HISTORY == "off" else [f"history={HISTORY}", "history_bytes=1GiB"])]
 
 
 @dataclass
@@ -48,10 +52,8 @@ class Peers(Cluster):
     def start(self):
         super().start()
         for database in DATABASES:
-            words = ["namespaces", "set", f"db{database}", "conflict=strong"]
-            result = self.cli(*words, f"placement={self.placement}")
-            if self.placement == "spread" and "unknown field" in result.stdout + result.stderr:
-                result = self.cli(*words)  # older versions spread every namespace
+            result = self.cli("namespaces", "set", f"db{database}", *SETTINGS,
+                              f"placement={self.placement}")
             if result.returncode:
                 raise SystemExit(f"{self.build}: {result.stdout}{result.stderr}")
         result = self.cli("token", "add", "bench", "read,write,admin")

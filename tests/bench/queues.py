@@ -3,9 +3,11 @@
 
     tests/bench/queues.py [BUILD]     a directory with gossamerd and gossamer
 
-    PARTS="bullmq scan"   any of: bullmq sidekiq celery rq cache scan peers size syncs failover
+    PARTS="bullmq scan"   any of: bullmq sidekiq celery rq cache scan commands collections peers
+                          size syncs failover
+    HISTORY=1d            of the Redis databases, as an application has it; or off
     ROUNDS=2 SECONDS=1.5  rounds of each row, and the length of each measurement
-    QUICK=1               one round of one second, of the first six parts, only at a follower
+    QUICK=1               one round of one second, of the first eight parts, only at a follower
     PLACEMENT=together    of the Redis databases; or spread
     BASE=DIRECTORY        other binaries to compare with; BASE_PLACEMENT=spread
     KEYS=100000           size of the database for `scan`
@@ -31,7 +33,7 @@ from pathlib import Path
 
 import queue_clients
 from queue_clients import ClientError, Rate
-from queue_servers import Peers, Target, replicated_redis
+from queue_servers import HISTORY, Peers, Target, replicated_redis
 
 BUILD = sys.argv[1] if len(sys.argv) > 1 else "build"
 QUICK = bool(os.environ.get("QUICK"))
@@ -44,7 +46,9 @@ LIBRARIES = Path(os.environ.get("REDIS_ROOM", f"{BUILD}/interop/redis")).resolve
 SLOW_SYNC = Path(os.environ.get("SLOW_SYNC", f"{BUILD}/bench/slow_sync.so")).resolve()
 SYNC_MS = 5  # the delay of queues/slow_sync.c
 SMALL = 10_000
-QUEUE_DB, CACHE_DB, SCAN_DB = 1, 2, 3
+LARGE_VALUE = "@" + os.urandom(25_000).hex() + "@"  # both ends differ each time
+QUEUE_DB, CACHE_DB, SCAN_DB, COMMAND_DB = 1, 2, 3, 4
+TRIAL_COUNT = 4000  # requests that show how many fit into SECONDS
 FAILOVERS = 3
 
 Client = partial(queue_clients.Client, LIBRARIES)
@@ -93,23 +97,67 @@ class Command:
             yield self.title, client.rate(SECONDS)
 
 
+@dataclass
+class Benchmark:
+    """Repeats a command from 50 connections. `fill` first gives its key `size` elements."""
+
+    title: str
+    command: str  # @ stands for a random number below `size`
+    size: int = SMALL
+    pipeline: int = 1
+    fill: str = ""
+    database: int = COMMAND_DB
+
+    def titles(self) -> list[str]:
+        return [self.title]
+
+    def run(self, target: Target, count: int, command: str, pipeline: int) -> Rate:
+        words = command.replace("@", "__rand_int__").split()
+        return queue_clients.redis_benchmark(target, count,
+                                             ["-r", str(self.size), "-P", str(pipeline), *words])
+
+    def measure(self, target: Target) -> Iterator[tuple[str, Rate]]:
+        if self.fill and (target.processes[0].pid, self.fill) not in filled:
+            self.run(target, 3 * self.size, self.fill, 100)  # 95 % of the elements
+            filled.add((target.processes[0].pid, self.fill))
+        trial = self.run(target, TRIAL_COUNT, self.command, self.pipeline)
+        count = max(TRIAL_COUNT, int(trial.per_second * SECONDS))
+        yield self.title, self.run(target, count, self.command, self.pipeline)
+
+
+def on_collections() -> Iterator[Benchmark]:
+    for size, command, pipeline in itertools.product(
+            (50_000, 1_000_000), ("ZADD", "ZINCRBY", "HSET"), (1, 16)):
+        fill = f"HSET h{size} f:@ @" if command == "HSET" else f"ZADD z{size} @ m:@"
+        title = f"`{command}` in {size:,} elements{', pipelined' if pipeline > 1 else ''}"
+        yield Benchmark(title, f"ZINCRBY z{size} 7 m:@" if command == "ZINCRBY" else fill, size,
+                        pipeline, fill)
+
+
+Workload = Jobs | Command | Benchmark
+filled: set[tuple[int, str]] = set()  # the collections, by first server and command
 sizes: dict[tuple[int, int], int] = {}  # of the loaded databases, by first server and database
 BULLMQ = Jobs("bullmq", 50, "BullMQ, adding 50 at a time", "BullMQ, working 50 at a time")
 SET = Command("set", "Pipelined `SET` (keys)")
 MGET, MSET = Command("mget", "`MGET` of 100 keys"), Command("mset", "`MSET` of 100 keys")
 DBSIZE, GET = Command("dbsize", "`DBSIZE`", SCAN_DB), Command("get", "`GET`", SCAN_DB)
 # The workloads of each part, with the lowest wanted ratio to Redis.
-RATES: dict[str, list[tuple[Jobs | Command, float | None]]] = {
-    "bullmq": [(BULLMQ, 0.5), (Jobs("bullmq", 1, "BullMQ, adding one at a time",
-                                    "BullMQ, working one at a time"), 0.4)],
+RATES: dict[str, list[tuple[Workload, float | None]]] = {
+    "bullmq": [(BULLMQ, 0.9), (Jobs("bullmq", 1, "BullMQ, adding one at a time",
+                                    "BullMQ, working one at a time"), 0.8)],
     "sidekiq": [(Jobs("sidekiq", 50, "Sidekiq, adding 50 at a time",
-                      "Sidekiq, working 50 at a time"), 0.5)],
-    "celery": [(Jobs("celery", 8, "", "Celery worker, 8 processes"), 0.7)],
-    "rq": [(Jobs("rq", 1, "", "RQ worker"), 0.7)],
-    "cache": [(SET, 0.5), (MGET, 0.5), (MSET, 0.5)],
+                      "Sidekiq, working 50 at a time"), 0.9)],
+    "celery": [(Jobs("celery", 8, "", "Celery worker, 8 processes"), 0.9)],
+    "rq": [(Jobs("rq", 1, "", "RQ worker"), 0.9)],
+    "cache": [(SET, 1.0), (MGET, 0.5), (MSET, 1.0)],
     "scan": [(Command("keys", f"`KEYS` of {KEYS:,} (keys)", SCAN_DB), 0.3),
              (Command("scan", f"`SCAN` of {KEYS:,} (keys)", SCAN_DB), 0.3),
              (DBSIZE, None), (GET, None)],
+    "commands": [(Benchmark("`GET`, 50 clients", "GET key:@", fill="SET key:@ @"), 0.8),
+                 (Benchmark("`INCR`, 50 clients", "INCR counter:@"), 0.8),
+                 (Benchmark("`XADD`, 50 clients", "XADD events * user @ action login"), 0.8),
+                 (Benchmark("`SET` of 50 KB, 50 clients", f"SET page:@ {LARGE_VALUE}", 1000), 0.8)],
+    "collections": [(benchmark, 0.8) for benchmark in on_collections()],
 }
 
 
@@ -125,7 +173,7 @@ def load(side: Side, database: int, size: int) -> None:
     print(f"loaded {size:,} keys in {time.monotonic() - start:.0f} s", file=sys.stderr)
 
 
-def compare(workload: Jobs | Command, sides: dict[str, Side]) -> Results:
+def compare(workload: Workload, sides: dict[str, Side]) -> Results:
     """Measures each side once in each round. Every second round reverses their order."""
     results: Results = defaultdict(lambda: defaultdict(list))
     for number in range(ROUNDS):
@@ -146,6 +194,8 @@ def fail(message: str) -> None:
 def median(rates: list[Rate], field: str) -> str:
     if len(rates) < ROUNDS:
         return "failed"
+    if getattr(rates[0], field) is None:
+        return ""
     value = statistics.median(getattr(rate, field) for rate in rates)
     return f"{value:,.{0 if value >= 100 else 1}f}"
 
@@ -182,7 +232,7 @@ def against_redis(parts: list[str]) -> None:
     with ExitStack() as stack:
         ours = stack.enter_context(Peers(BUILD, 3, PLACEMENT))
         sides = {"ours": ours.at_follower, "redis": stack.enter_context(replicated_redis())}
-        titles = pair_titles("Gossamer", "Redis")
+        titles = [*pair_titles("Gossamer", "Redis"), "Gossamer, p99 ms", "Redis, p99 ms"]
         if PLACEMENT == "together" and not QUICK:
             sides["sequencer"] = ours.at_sequencer
             titles += ["Ratio at the sequencer"]
@@ -192,7 +242,8 @@ def against_redis(parts: list[str]) -> None:
         for part, database, size in (("cache", CACHE_DB, SMALL), ("scan", SCAN_DB, KEYS)):
             for side in sides.values() if part in parts else ():
                 load(side, database, size)
-        print_header(f"Three peers with placement={PLACEMENT}. Clients connect to one peer"
+        print_header(f"Three peers with placement={PLACEMENT} and history={HISTORY}. Clients "
+                     "connect to one peer"
                      + (", which is not the sequencer." if PLACEMENT == "together" else ".")
                      + (f" The base is {BASE}, with placement={BASE_PLACEMENT}." if BASE else ""),
                      *titles)
@@ -202,6 +253,7 @@ def against_redis(parts: list[str]) -> None:
             for title in workload.titles():
                 rates = results[title] = found[title]
                 cells = pair_cells(rates["ours"], rates["redis"], wanted)
+                cells += [median(rates[side], "p99_ms") for side in ("ours", "redis")]
                 if "sequencer" in sides:
                     cells += [ratio(rates["sequencer"], rates["redis"])]
                 if BASE:
@@ -213,7 +265,7 @@ def against_redis(parts: list[str]) -> None:
             print(f"\n`DBSIZE` takes {trips} times as long as a `GET`. The target is about 1.")
 
 
-def print_pairs(note: str, workloads: list[Jobs | Command], sides: dict[str, Side],
+def print_pairs(note: str, workloads: list[Workload], sides: dict[str, Side],
                 wanted: float) -> None:
     print_header(note, *pair_titles(*sides))
     for workload in workloads:
