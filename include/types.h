@@ -91,6 +91,7 @@ struct label {
 /* Holds the tail of each `together` namespace's log. It is strong, and is not backed up, restored,
  * listed or counted. */
 #define LOG_NAMESPACE "_log"
+#define LOG_PAGE_TAG 'J'      /* a page of a redo log is the row `namespace 0 0 J number` */
 #define LOG_PAUSE_KEY "pause" /* the key of a barrier that also pauses the sequencer */
 #define LOG_ANY_KEY "-"       /* routes a request that concerns a whole `together` namespace */
 

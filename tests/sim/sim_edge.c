@@ -88,6 +88,15 @@ static bool front_wait(struct front *front, bool (*holds)(const struct front *),
     return holds(front);
 }
 
+/* A sequencer writes the rows of a bucket at once, so most runs without S3 clients have none. */
+static bool front_wants_buckets(const struct front *front)
+{
+    array_each (const struct front_client, client, front->clients, front->client_count)
+        if (client->workload->protocol >= FRONT_S3)
+            return true;
+    return front->has_dialogs || front->expects_rejections || front->sim->seed % 5 == 0;
+}
+
 void front_make_strong(struct front *front)
 {
     static const char *const usual[] = {FRONT_NS, NULL};
@@ -97,11 +106,12 @@ void front_make_strong(struct front *front)
     for (const char *const *ns = front->strong; *ns; ns++) {
         struct event event = {.kind = EVENT_REQUEST, .request = {.ticket = ++sim->tickets}};
 
-        event.request.op = (struct op){.kind = OP_SPACE_PUT,
-                                       .ns = slice_text(*ns),
-                                       .space.settings = {.set = SPACE_CONFLICT,
-                                                          .conflict = CONFLICT_STRONG,
-                                                          .bucket = BUCKET_YES}};
+        event.request.op = (struct op){
+            .kind = OP_SPACE_PUT,
+            .ns = slice_text(*ns),
+            .space.settings = {.set = SPACE_CONFLICT,
+                               .conflict = CONFLICT_STRONG,
+                               .bucket = front_wants_buckets(front) ? BUCKET_YES : BUCKET_NO}};
         if (!strcmp(*ns, "db9")) /* so that FRONT_MOVE can cross from one placement to the other */
             event.request.op.space.settings.placement = PLACEMENT_SPREAD;
         sim_step(sim, &sim->nodes[0], &event);

@@ -32,7 +32,8 @@ void resp_program_close(struct resp *resp)
     resp->program = NULL;
 }
 
-/* Commands that need no program form one if there are several, or if their client has NOLOOP. */
+/* Commands that need no program form one if there are several, or if their client has NOLOOP. So
+ * does each command of a `together` namespace, because only programs change keys in place. */
 bool resp_program_open(struct resp_call *first)
 {
     struct resp *resp = first->resp;
@@ -44,10 +45,12 @@ bool resp_program_open(struct resp_call *first)
                       resp_peer(first->conn->edge)->was_isolated;
     bool is_alone = is_avoided || resp->is_declined || resp->track;
     bool is_multi = command->render == resp_multi && resp->multi == MULTI_NONE;
-    bool is_wanted = resp_is_noloop(resp) ? !is_avoided && command->width > 0
-                                          : !is_alone && edge_conn_unread(first->conn).size > 0 &&
-                                                (is_multi || command->width > 0);
     bool is_local = resp->is_declined || !resp_is_together(first);
+    bool is_direct = !is_local && !is_avoided && resp_is_edit(first);
+    bool is_wanted = resp_is_noloop(resp) || is_direct
+                         ? !is_avoided && command->width > 0
+                         : !is_alone && edge_conn_unread(first->conn).size > 0 &&
+                               (is_multi || command->width > 0);
     struct resp_program *program;
 
     resp->unbatched -= resp->unbatched > 0;
@@ -63,7 +66,8 @@ bool resp_program_open(struct resp_call *first)
     buffer_init(&program->cursors, VALUE_SIZE_MAX);
     buffer_init(&program->reply, EDGE_REPLY_MAX);
     buffer_init(&program->counts, SIZE_MAX / 2);
-    if (is_needed || (resp_program_encode(first, false) && (program->count > 1 || is_alone)))
+    if (is_needed ||
+        (resp_program_encode(first, false) && (program->count > 1 || is_alone || is_direct)))
         return true;
     first->slot->base.text.size = 0;
     resp_program_close(resp);

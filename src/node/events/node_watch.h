@@ -37,6 +37,8 @@ void node_watch_log_open(struct node *node);
 void node_watch_asked(struct node *node, uint64_t id8, const struct message_watch *watch);
 /* Tells whether anybody, here or elsewhere, watches keys, or did lately. */
 bool node_watch_is_asked(struct node *node);
+/* Returns whether a client of any peer watches keys of a namespace. */
+bool node_watch_has_namespace(const struct node *node, struct slice ns);
 /* A row is durable here. */
 void node_watch_stored(struct node *node, const struct node_write *write, struct slice row_key,
                        enum status status);

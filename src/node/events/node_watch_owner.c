@@ -53,6 +53,7 @@ void node_watch_rewound(struct node *node)
 
 /* --- other peers */
 
+/* An empty key stands for any. */
 static bool owner_wants(const struct node_peer *peer, struct slice ns, struct slice key)
 {
     struct reader in = reader_over(blob_slice(peer->watch.wanted));
@@ -61,10 +62,19 @@ static bool owner_wants(const struct node_peer *peer, struct slice ns, struct sl
         struct slice space = read_slice(&in, read_u8(&in));
         struct slice prefix = read_slice(&in, read_u16(&in));
 
-        if (!in.is_bad && slice_equal(space, ns) && slice_has_prefix(key, prefix))
+        if (!in.is_bad && slice_equal(space, ns) &&
+            (key.size == 0 || slice_has_prefix(key, prefix)))
             return true;
     }
     return false;
+}
+
+bool node_watch_has_namespace(const struct node *node, struct slice ns)
+{
+    list_each (const struct node_peer, peer, &node->state.watches->others, watch.in_others)
+        if (node->now <= peer->watch.wanted_until && owner_wants(peer, ns, SLICE_NONE))
+            return true;
+    return node->state.watches->count > 0 && map_get(&node->state.watches->spaces, ns);
 }
 
 /* One word to a peer; `row` NULL: only how many there were. */

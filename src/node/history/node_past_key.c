@@ -12,6 +12,7 @@
  * An eventual key has no such order. If its HEAD is too new, its state at a time is the MERGE of
  * all states up to it. */
 #include "node_past_impl.h"
+#include "log/node_log.h"
 
 #define ROWS_FEW 16u
 #define STEPS_LINEAR 3u /* before the first probe */
@@ -230,28 +231,44 @@ static void key_erase(struct node *node, struct node_task *task)
     node_past_child(node, task, &op, key_heard, 0);
 }
 
+/* Returns the versions of a retained row that the task needs, from the wanted one backwards. */
+static const struct version *key_wanted_in(struct node *node, const struct node_task *task,
+                                           const struct version *row, uint32_t *count)
+{
+    const struct op *op = &task->op;
+    struct log_run_query query = {.last = task->past->wanted, .at = op->at, .limit = 1};
+
+    if (op->kind == OP_VERSIONS)
+        query = (struct log_run_query){query.last, UINT64_MAX,
+                                       op->versions.limit + 1 - task->past->count, true};
+    return node_log_run_versions(node, row, &query, count);
+}
+
 static void key_follow(struct node *node, struct node_task *task, const struct result_scan *page)
 {
     struct past *past = task->past;
     SCRATCH struct crdt_object row;
+    const struct version *chosen;
     struct version version;
     bool has_moved = false, has_passed = !page->is_truncated;
+    uint32_t count;
 
     for (uint32_t i = 0; i < page->item_count; i++) {
         if (!node_version_open(node, &page->items[i], &row, &version))
             continue;
         node_versions_note_writer(task, &row);
         has_passed |= version.time < past->wanted.stamp;
-        if (past->wanted.actor == 0 || version.revision != past->wanted.actor ||
-            version.time != past->wanted.stamp)
+        chosen = key_wanted_in(node, task, &version, &count);
+        if (past->wanted.actor == 0 || count == 0)
             continue;
         if (task->op.kind == OP_VERSIONS && version.is_erased && !version.is_purged &&
             page->items[i].is_apart && past->erased != version.revision) {
             key_erase(node, task);
             return;
         }
-        if (!key_take(node, task, &version))
-            return;
+        for (uint32_t k = 0; k < count && past->wanted.actor != 0; k++)
+            if (!key_take(node, task, &chosen[k]))
+                return;
         has_moved = true;
         has_passed = !page->is_truncated;
     }
@@ -318,13 +335,20 @@ static void key_merge(struct node *node, struct node_task *task, const struct re
         key_finish(node, task, blob_slice(task->object));
 }
 
-/* Returns whether a version is the one that an OP_GET names by other means than a time. */
-static bool key_matches(struct node *node, const struct op *op, const struct version *version)
+/* Returns the version of a retained row that an OP_GET names by other means than a time, or NULL.
+ */
+static const struct version *key_match(struct node *node, const struct op *op,
+                                       const struct version *row)
 {
+    struct log_run_query query = {.last = op->kv.version, .at = UINT64_MAX, .limit = 1};
+    uint32_t count;
+
     if (op->kv.past == PAST_VERSION)
-        return version->time == op->kv.version.stamp && version->revision == op->kv.version.actor;
-    return crdt_object_decode(version->object, &node->object_b) == STATUS_OK &&
-           !crdt_object_is_dead(&node->object_b, 0);
+        row = node_log_run_versions(node, row, &query, &count);
+    else
+        count = crdt_object_decode(row->object, &node->object_b) == STATUS_OK &&
+                !crdt_object_is_dead(&node->object_b, 0);
+    return count > 0 ? row : NULL;
 }
 
 /* Looks for one version, or lists those of an eventual key. Neither needs the links. */
@@ -333,6 +357,7 @@ static void key_find(struct node *node, struct node_task *task, const struct res
     uint64_t horizon = key_horizon(node, &task->op);
     SCRATCH struct crdt_object row;
     struct version version = {.time = UINT64_MAX};
+    const struct version *match;
 
     for (uint32_t i = 0; i < page->item_count; i++) {
         if (!node_version_open(node, &page->items[i], &row, &version))
@@ -341,8 +366,8 @@ static void key_find(struct node *node, struct node_task *task, const struct res
         if ((version.until <= horizon && version.until != VERSION_CURRENT) ||
             key_position(&version) < task->past->purged)
             continue;
-        if (task->op.kind == OP_GET && key_matches(node, &task->op, &version)) {
-            key_finish(node, task, version.object);
+        if (task->op.kind == OP_GET && (match = key_match(node, &task->op, &version))) {
+            key_finish(node, task, match->object);
             return;
         }
         if (task->op.kind == OP_VERSIONS && !node_versions_add(node, task, &version)) {

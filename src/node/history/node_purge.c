@@ -8,6 +8,7 @@
  *
  * An erased version keeps its row, whose name links the versions before and after it. */
 #include "node_past_impl.h"
+#include "log/node_log.h"
 
 #define PASS_PAUSE_US INSTANT_MS(10)
 #define PAUSE_DOUBLINGS 6u
@@ -19,6 +20,21 @@ static bool purge_is_erase(const struct op *op)
     return op->purge.version.actor != 0;
 }
 
+/* Returns whether a retained row is the version to erase. A run has several, which were written
+ * before the namespace became a bucket, and cannot lose one of them. */
+static bool purge_erases(struct node *node, struct node_task *task, const struct version *version)
+{
+    struct log_run_query query = {task->op.purge.version, UINT64_MAX, 1, true};
+    uint32_t count;
+
+    if (version->run.size == 0)
+        return version->revision == query.last.actor;
+    (void)node_log_run_versions(node, version, &query, &count);
+    if (count > 0)
+        task->past->status = STATUS_UNSUPPORTED;
+    return false;
+}
+
 /* Returns whether a scanned row still has to be overwritten. */
 static bool purge_wants(struct node *node, struct node_task *task, const struct result_item *item)
 {
@@ -27,8 +43,7 @@ static bool purge_wants(struct node *node, struct node_task *task, const struct 
     struct version version;
 
     if (purge_is_erase(op))
-        return node_version_open(node, item, row, &version) &&
-               version.revision == op->purge.version.actor &&
+        return node_version_open(node, item, row, &version) && purge_erases(node, task, &version) &&
                (!version.is_erased || item->is_apart);
     if (crdt_object_decode(item->object, row) == STATUS_OK &&
         (crdt_object_is_purged(row) ||

@@ -36,12 +36,14 @@ static void versions_describe(struct node *node, const struct version *version,
     shown->number = typed.number;
     shown->siblings = crdt_object_live_count(object);
     shown->value.body = SLICE_NONE;
+    shown->value.size += version->size;
 }
 
 bool node_versions_add(struct node *node, struct node_task *task, const struct version *version)
 {
     struct past *past = task->past;
-    struct result_version shown = {.id = {version->revision, version->time}};
+    struct result_version shown = {.id = {version->revision, version->time},
+                                   .writer = version->writer};
     bool is_current = version->until == VERSION_CURRENT && task->op.versions.from.stamp == 0 &&
                       task->op.versions.from.actor == 0;
 

@@ -20,17 +20,6 @@
 
 static node_task_done log_round_done;
 
-/* --- requests that wait */
-
-void node_log_resume(struct node *node, struct list *tasks, const struct node_outcome *outcome)
-{
-    struct list taken;
-
-    list_take_all(&taken, tasks);
-    list_drain (struct node_task, task, &taken, in_load)
-        node_task_call(task, logged, node, task, outcome);
-}
-
 /* --- the sequencer's state */
 
 enum status node_log_admit(struct node *node, struct node_log *log, struct node_task *task)
@@ -47,7 +36,7 @@ enum status node_log_admit(struct node *node, struct node_log *log, struct node_
     request.consistency = CONSISTENCY_QUORUM;
     if (!quorum_is_possible(&request))
         return STATUS_UNREACHABLE;
-    if (node_log_is_leading(node, log) && log->queued_size < QUEUE_SIZE_MAX)
+    if (node_log_is_leading(node, log) && log->redo.is_read && log->queued_size < QUEUE_SIZE_MAX)
         return STATUS_OK;
     list_push_back(&log->waiters, &task->in_load);
     if (log->driver == 0)
@@ -59,16 +48,6 @@ void node_log_pause(struct node *node, struct node_log *log)
 {
     log->paused_until = node->now + PAUSE_US;
     log->paused_layout = place_layout(node->place);
-}
-
-/* A version has the form of a ballot and a counter, and its millisecond is that of the change. */
-uint64_t node_log_version(const struct node *node, struct node_log *log, uint64_t floor)
-{
-    uint64_t last = floor > log->version ? floor : log->version, ms = crdt_stamp_ms(last);
-
-    if (ms < node->wall_ms || last + CRDT_ONCE_MAX + 3 >= crdt_stamp_of(ms) + CRDT_BALLOT_VERSIONS)
-        last = crdt_stamp_of(ms < node->wall_ms ? node->wall_ms : ms + 1);
-    return log->version = last + 1;
 }
 
 uint64_t node_log_since(const struct node_log *log)
@@ -103,11 +82,15 @@ static void log_clear(struct node *node, struct node_log *log, struct list *wait
     while ((entry = log_entry_at(&log->installed, log->installed.next)))
         node_log_entry_free(node, log, entry, waiters);
     node_log_walks_clear(log, waiters);
-    node_log_rows_clear(log, waiters);
+    list_move_all(waiters, &log->barriers);
+    node_log_rows_clear(node, log, waiters);
+    node_log_recovery_clear(log);
+    node_log_redo_clear(log);
     node_log_replies_clear(log);
     log->chosen = log->proposed = NULL;
     log->queued_size = 0;
-    log->flush_at = INSTANT_NEVER;
+    log->barrier_page = log->saved_time = 0;
+    log->flush_at = log->checkpoint_at = INSTANT_NEVER;
     blob_drop(&log->next);
 }
 
@@ -151,7 +134,9 @@ static void log_seal(struct node *node, struct node_log *log, struct log_entry *
     struct slice chosen = log->chosen ? blob_slice(log->chosen->encoded) : SLICE_NONE;
     struct log_tail tail = log->last;
 
-    if (entry && entry->size + chosen.size <= LOG_CHANGES_SIZE_MAX) {
+    if (entry && !entry->recent)
+        node_log_redo_close(node, log, entry);
+    if (entry && entry->size + chosen.size <= LOG_ENTRY_SIZE_MAX) {
         list_remove(&entry->in_log);
         log->queued_size -= entry->size;
         log->proposed = entry;
@@ -164,6 +149,8 @@ static void log_seal(struct node *node, struct node_log *log, struct log_entry *
         tail.keys = entry->keys;
         tail.locks = entry->locks;
         tail.proposed = blob_slice(entry->encoded);
+        tail.redo = entry->redo;
+        tail.recent = blob_slice(entry->recent);
     }
     tail.id = prng_next(&node->prng) | 1;
     tail.stable = log->chosen              ? log->chosen->floor
@@ -171,11 +158,37 @@ static void log_seal(struct node *node, struct node_log *log, struct log_entry *
                                            : tail.version;
     tail.closed = log->closed;
     tail.chosen = chosen;
-    entry = log_entry_at(&log->queue, log->queue.next);
-    tail.replies = node_log_replies_encode(node, log, entry ? entry->number - 1 : UINT64_MAX);
+    tail.actors = node_log_actors_encode(node, log);
     log->next = node_log_tail_encode(&tail);
     if (log->chosen)
         log->chosen->installer = tail.id;
+}
+
+/* Does the work that precedes a round. Returns OK, COLD if no round is to start, or why the log
+ * fails. */
+static enum status log_prepare(struct node *node, struct node_log *log)
+{
+    enum status status = STATUS_OK;
+    struct log_entry *entry;
+
+    if (log->state == LOG_FOLLOWING && (list_is_empty(&log->waiters) || node->now < log->resume_at))
+        return STATUS_COLD;
+    if (!node_space_is_together(node, log->ns) ||
+        (log->state != LOG_FOLLOWING && log->layout != place_layout(node->place)))
+        return STATUS_LAYOUT;
+    if (log->state == LOG_LEADING)
+        status = node_log_recover(node, log);
+    if (log->redo.is_read)
+        node_log_checkpoint_due(node, log);
+    entry = log_entry_at(&log->queue, log->queue.next);
+    if (status != STATUS_OK || log->state == LOG_FOLLOWING)
+        return status;
+    if (!entry)
+        return node->now < log->flush_at ? STATUS_COLD : STATUS_OK;
+    status = node_log_store_chunks(node, entry);
+    return status == STATUS_OK && entry->is_undated && node_history_is_on(node, log->ns)
+               ? STATUS_LAYOUT
+               : status;
 }
 
 /* Starts a round on the register, if there is a reason to. */
@@ -187,26 +200,12 @@ static void log_drive(struct node *node, struct node_log *log)
                     .is_brief = true,
                     .ns = slice_text(LOG_NAMESPACE),
                     .key = log->ns};
-    struct log_entry *entry = log_entry_at(&log->queue, log->queue.next);
+    enum status status = log_prepare(node, log);
     struct node_task *driver;
-    enum status status;
 
-    if (log->state != LOG_FOLLOWING && log->layout != place_layout(node->place)) {
-        log_fail(node, log, STATUS_LAYOUT);
-        return;
-    }
-    if (log->state == LOG_FOLLOWING ? list_is_empty(&log->waiters) || node->now < log->resume_at
-                                    : !entry && node->now < log->flush_at)
-        return;
-    status = entry ? node_log_store_chunks(node, entry) : STATUS_OK;
     if (status != STATUS_OK) {
         if (status != STATUS_COLD)
             log_fail(node, log, status);
-        return;
-    }
-    if (!node_space_is_together(node, log->ns) ||
-        (entry && entry->is_undated && node_history_is_on(node, log->ns))) {
-        log_fail(node, log, STATUS_LAYOUT);
         return;
     }
     driver = node_task_for(node, TASK_RECORD, &op);
@@ -215,7 +214,7 @@ static void log_drive(struct node *node, struct node_log *log)
         return;
     }
     if (log->state != LOG_FOLLOWING)
-        log_seal(node, log, entry);
+        log_seal(node, log, log_entry_at(&log->queue, log->queue.next));
     log->driver = driver->id;
     node_task_hash(node, driver);
     node_task_child(driver, log_round_done, driver->id, 0);
@@ -289,8 +288,11 @@ static void log_note_tail(struct node *node, struct node_log *log, const struct 
 {
     bool is_empty = tail->chosen.size == 0 && tail->proposed.size == 0;
 
+    blob_drop(&log->last_recent);
+    log->last_recent = blob_keep(tail->recent);
     log->last = *tail;
-    log->last.chosen = log->last.proposed = log->last.replies = SLICE_NONE;
+    log->last.recent = blob_slice(log->last_recent);
+    log->last.chosen = log->last.proposed = log->last.actors = SLICE_NONE;
     log->flush_at = is_empty ? INSTANT_NEVER : node->now + FLUSH_US;
 }
 
@@ -311,7 +313,9 @@ static void log_adopt(struct node *node, struct node_log *log, struct list *depo
     log->locks = tail.locks;
     log->closed = node_history_is_far(node, tail.closed) ? 0 : tail.closed;
     node_history_raise(node, log->closed);
-    node_log_replies_decode(node, log, tail.replies);
+    log->redo.extent = tail.redo;
+    log->redo.read_page = log->redo.excess_page = tail.redo.first_page;
+    node_log_actors_decode(node, log, tail.actors);
     if (tail.proposed.size > 0) {
         log->chosen = node_log_entry_new(log);
         log->chosen->encoded = blob_keep(tail.proposed);
@@ -337,13 +341,13 @@ static void log_commit(struct node *node, struct node_log *log, struct list *don
     }
     blob_drop(&log->next);
     log->proposed = NULL;
+    metric_add(&node->metrics, METRIC_LOG_ENTRIES, entry && entry->has_changes);
     if (log_has_rows(entry)) {
         log->chosen = entry;
         list_move_all(done, &entry->waiters);
         node_log_end_chunks(node, &entry->chunks_stored, CHUNKS_CHOSEN);
         if (!list_is_empty(&entry->barriers))
             log->flush_at = node->now;
-        metric_add(&node->metrics, METRIC_LOG_ENTRIES, 1);
     } else {
         node_log_entry_free(node, log, entry, done);
     }
@@ -370,6 +374,9 @@ static void log_round_done(struct node *node, struct node_task *driver,
     log->driver = 0;
     if (log->found) {
         log_adopt(node, log, &tasks);
+        /* Checkpoints alone are no reason to depose a sequencer that has requests. */
+        if (list_is_empty(&tasks) && list_is_empty(&log->waiters))
+            log_clear(node, log, &tasks);
         common.status = STATUS_LAYOUT;
     } else {
         log_commit(node, log, &tasks);
@@ -384,7 +391,7 @@ static void log_round_done(struct node *node, struct node_task *driver,
     node_log_resume(node, &tasks, &common);
     if (is_write && log->state == LOG_LEADING)
         node_log_note_quorum(node, log, outcome);
-    if (log->state == LOG_LEADING)
+    if (log->state == LOG_LEADING && log->redo.is_read)
         node_log_resume(node, &log->waiters, &(struct node_outcome){.status = STATUS_COLD});
 }
 
@@ -397,8 +404,10 @@ static instant log_deadline(const struct node_log *log)
         return log->compare_at;
     if (log->state == LOG_FOLLOWING)
         return list_is_empty(&log->waiters) ? INSTANT_NEVER : log->resume_at;
-    return list_is_empty(&log->queue) ? instant_min(log->flush_at, log->compare_at)
-                                      : log->compare_at;
+    if (!list_is_empty(&log->queue))
+        return log->compare_at;
+    return instant_min(instant_min(log->flush_at, log->compare_at),
+                       instant_min(log->checkpoint_at, log->redo.load_at));
 }
 
 static void node_logs_expire(struct node *node)
@@ -426,6 +435,7 @@ static void log_free(struct node *node, struct node_log *log)
     (void)map_remove(&node->state.logs->by_name, log->ns);
     list_remove(&log->in_logs);
     blob_drop(&log->found);
+    blob_drop(&log->last_recent);
     map_close(&log->rows);
     map_close(&log->replies);
     free(log);
@@ -435,7 +445,7 @@ void node_log_drop(struct node *node, struct node_log *log)
 {
     if (log->driver == 0 && log->loads == 0 && !log->is_reading && !log->is_flushing &&
         !log->chosen && list_is_empty(&log->queue) && list_is_empty(&log->waiters) &&
-        !node_log_is_installing(node, log, 0))
+        list_is_empty(&log->barriers) && !node_log_is_installing(node, log, 0))
         log_free(node, log);
 }
 
@@ -455,10 +465,13 @@ static void node_logs_close(struct node *node)
 static bool logs_keep_row(struct node *node, struct slice row_key, const struct crdt_object *object)
 {
     uint64_t version = crdt_order_version(object);
-    struct slice ns;
+    struct slice ns, name;
 
-    return version > 1 && node_row_namespace(row_key, &ns) && node_space_is_together(node, ns) &&
-           node_log_keeps(node, ns, version);
+    if (version <= 1 || !node_row_split(row_key, &ns, &name))
+        return false;
+    if (slice_equal(ns, slice_text(LOG_NAMESPACE)) && store_name_is_element(name))
+        ns = store_name_key(name); /* a page of that namespace's redo log */
+    return node_space_is_together(node, ns) && node_log_keeps(node, ns, version);
 }
 
 const struct node_subsystem node_logs_subsystem = {.close = node_logs_close,

@@ -1,16 +1,21 @@
 /* node_log.h: the replicated log of a `together` namespace (docs/internals/log.md). One owner
- * executes all requests in order, and commits the changed rows in batches.
+ * executes all requests in order, commits their changes in batches, and writes the rows later.
  *
  *   sequencer   The owner that executes. Any owner becomes the sequencer when it gets a request.
- *   entry       The rows that were changed while the previous entry was being committed.
+ *   entry       The changes and rows that came while the previous entry was being committed.
  *   tail        The last two entries. It is the value of a CASPaxos register in LOG_NAMESPACE.
  *   chosen      The older entry of the tail, which is committed. The other one is `proposed`.
  *   install     To write the rows of a chosen entry into a replica's store.
  *   trust       The sequencer's knowledge that its store has all earlier entries of a partition.
+ *   change      What one request has done to one key.
+ *   redo log    The committed changes that no row has yet, and the replies for retries.
+ *   dirty       Said of a key with such changes.
+ *   checkpoint  To add the row of a dirty key to an entry.
  *
- * A request runs within one step: node_log_admit, node_log_get for each key, node_log_put for each
- * change, and node_log_await_commit. What it reads may be uncommitted, so it must reveal nothing
- * before then. A waiting task continues in node_above.logged, with one of these statuses:
+ * A request runs within one step: node_log_admit, node_log_open for each key, node_log_commit, and
+ * node_log_await_commit. A round on one row uses node_log_get and node_log_put instead. What they
+ * read may be uncommitted, so they must reveal nothing before then. A waiting task continues in its
+ * handler `logged`, with one of these statuses:
  *
  *   OK      the changes are committed, and the reads were current
  *   COLD    the task has not run, and may try again now
@@ -20,13 +25,12 @@
 
 #include "runtime/node_core.h"
 
-#define LOG_CHANGES_SIZE_MAX (VALUE_SIZE_MAX + 16384u) /* bytes of the rows of one request */
-#define LOG_ROW_OVERHEAD 32u                           /* bytes that count beside key and row */
+#define LOG_CHANGES_SIZE_MAX (VALUE_SIZE_MAX + 16384u) /* that a request may add to an entry */
 #define LOG_KEYS_UNKNOWN UINT64_MAX
 
 struct node_log;
 
-/* --- node_logs.c, node_log.c, node_log_entry.c */
+/* --- node_logs.c, node_log.c, node_log_entry.c, node_log_request.c */
 
 /* Returns the log of a `together` namespace, or NULL if memory has run out. */
 struct node_log *node_log_of(struct node *node, struct slice ns);
@@ -55,15 +59,12 @@ struct log_write {
     uint32_t writer;          /* as in struct op */
     bool adds_data;           /* it needs free disk space */
 };
-/* Adds the changes of one request to one entry. */
-void node_log_put(struct node *node, struct node_log *log, const struct log_write *writes,
-                  uint32_t count);
-/* Returns the bytes that a write takes in an entry, at most. */
-size_t node_log_write_size(const struct log_write *write, bool has_history);
+/* Adds a row to the open entry. */
+void node_log_put(struct node *node, struct node_log *log, const struct log_write *write);
 /* Makes a task wait until all changes so far are committed. */
 void node_log_await_commit(struct node *node, struct node_log *log, struct node_task *task);
-/* Makes a task wait until they are installed on a majority. Later changes are dated after `time`.
- */
+/* Makes a task wait until a majority has installed their rows. If `time` is not 0, the changes up
+ * to then are enough, and later ones are dated after it. */
 void node_log_await_install(struct node *node, struct node_log *log, struct node_task *task,
                             uint64_t time);
 
@@ -72,14 +73,70 @@ void node_log_await_install(struct node *node, struct node_log *log, struct node
 struct slice node_log_propose(struct node *node, struct node_task *round, struct node_task *task,
                               struct slice found);
 
-/* --- node_log_rows.c */
-
 /* Gets the latest row of a key, which is empty if there is none, and lasts for this step. False:
  * it is being loaded. */
-bool node_log_get(struct node *node, struct node_log *log, uint64_t hash_prefix, struct slice key,
-                  struct slice *row);
-/* Makes a task wait for the row that node_log_get has last missed. */
+bool node_log_get(struct node *node, struct node_log *log, struct slice key, struct slice *row);
+/* Makes a task wait for the row that node_log_get or node_log_open has last missed. */
 void node_log_await_row(struct node *node, struct node_log *log, struct node_task *task);
+
+/* --- node_log_request.c: keys that are changed in place */
+
+/* The current version of a key. */
+struct log_value {
+    struct crdt_value value; /* as clients see it, but a collection's body may be a summary */
+    bool exists;             /* there is a value or a tombstone */
+    uint64_t time;           /* as in struct crdt_order */
+    struct value_open *open; /* owned; for value_call.open */
+    struct blob *row, *meta; /* they hold what `value` points to, unless that is in `body` */
+    struct buffer body;
+};
+
+struct log_key {
+    struct log_value now;
+    uint64_t hash_prefix;
+    uint64_t version; /* of its row or of its last change; the next revision must be higher */
+    uint64_t closed;  /* the next change must be dated after this */
+    bool needs_round; /* it is locked, or is from before the namespace was strong */
+};
+
+/* Returns a key, which lasts for this step. NULL: it is being loaded. */
+struct log_key *node_log_open(struct node *node, struct node_log *log, struct slice name);
+/* Discards the pending changes of a key's open value, when a request has finished with it. */
+void node_log_release(struct node *node, struct log_key *key);
+
+struct log_reply {
+    enum status status;
+    struct slice bytes;
+    uint64_t forgotten; /* LOG_REQUEST_FORGOTTEN: the ids up to this timestamp are */
+};
+struct log_update {
+    struct log_key *key;
+    const struct crdt_value *value; /* its stamp is the new revision */
+};
+struct log_commit {
+    const struct log_update *updates;
+    uint32_t count;
+    uint32_t writer; /* as in struct op */
+    uint64_t time;   /* 0: the namespace has no history */
+    bool adds_data;  /* it needs free disk space */
+    struct dot id;   /* of the request */
+    struct log_reply reply;
+};
+/* Adds the changes and the reply of a request to one entry. False: they are too large. */
+bool node_log_commit(struct node *node, struct node_log *log, const struct log_commit *commit);
+
+/* --- node_log_run.c: the versions between two rows of a key */
+
+struct log_run_query {
+    struct dot last; /* the revision and the time of a version */
+    uint64_t at;     /* later versions are skipped, but never the first */
+    uint32_t limit;
+    bool omits_bodies;
+};
+/* Returns the versions of a retained row from `last` backwards, which last for this step, and sets
+ * their count. That is 0 if the row does not have `last`, or is damaged. */
+const struct version *node_log_run_versions(struct node *node, const struct version *row,
+                                            const struct log_run_query *query, uint32_t *count);
 
 /* --- node_log_names.c: listings without values, which are barriers with a body */
 
@@ -100,17 +157,9 @@ void node_log_locks_loaded(struct node *node, struct node_read *read, const stru
 /* --- node_log_replies.c: detects the retries of requests that have no row to hold their id */
 
 enum log_request { LOG_REQUEST_NEW, LOG_REQUEST_ANSWERED, LOG_REQUEST_FORGOTTEN };
-struct log_reply {
-    enum status status; /* UNKNOWN_OUTCOME: the reply was too long to keep */
-    struct slice bytes;
-    uint64_t forgotten; /* LOG_REQUEST_FORGOTTEN: the ids up to this timestamp are */
-};
 /* Looks up op->kv.once, and drops the replies that op->kv.over releases. */
 enum log_request node_log_find_reply(struct node *node, struct node_log *log, const struct op *op,
                                      struct log_reply *reply);
-/* Commits a reply together with the changes that were just put. */
-void node_log_keep_reply(struct node *node, struct node_log *log, struct dot id,
-                         const struct log_reply *reply);
 
 /* --- node_log_delay.c */
 

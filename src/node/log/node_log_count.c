@@ -73,10 +73,10 @@ void node_log_recount(struct node *node, struct node_log *log)
     const struct node_size *size;
 
     if (log->keys != LOG_KEYS_UNKNOWN || !node_log_is_leading(node, log) || log->untrusted > 0 ||
-        log->proposed || log->chosen || !list_is_empty(&log->queue) ||
-        !list_is_empty(&log->installed) || !node_misplaced_is_swept(node) ||
-        !node_sizes_are_whole(node) || node_sizes_rest(node)->bytes != 0 ||
-        !node_log_trusts_all(node, log))
+        !log->redo.is_read || node_log_redo_needed(log) != UINT64_MAX || log->proposed ||
+        log->chosen || !list_is_empty(&log->queue) || !list_is_empty(&log->installed) ||
+        !node_misplaced_is_swept(node) || !node_sizes_are_whole(node) ||
+        node_sizes_rest(node)->bytes != 0 || !node_log_trusts_all(node, log))
         return;
     if (!log->count.is_checked) {
         if (log->count.read == 0 && node->now >= log->count.again_at)

@@ -4,8 +4,7 @@
 
 #include "node_log_impl.h"
 
-#define ENTRY_SIZE_MAX (1u << 20) /* bytes, unless one request has more */
-#define CHUNKED_KEYS_MAX 4u       /* whose chunks are written at once */
+#define CHUNKED_KEYS_MAX 4u /* whose chunks are written at once */
 
 struct log_entry *node_log_entry_new(struct node_log *log)
 {
@@ -16,7 +15,7 @@ struct log_entry *node_log_entry_new(struct node_log *log)
     entry->keys = log->keys;
     entry->locks = log->locks;
     entry->version = log->version;
-    buffer_init(&entry->changes, SIZE_MAX);
+    buffer_init(&entry->puts, SIZE_MAX);
     list_init(&entry->in_log);
     list_init(&entry->waiters);
     list_init(&entry->barriers);
@@ -26,19 +25,29 @@ struct log_entry *node_log_entry_new(struct node_log *log)
     return entry;
 }
 
-/* Returns the entry that takes `size` more bytes. */
-static struct log_entry *entry_open(struct node *node, struct node_log *log, size_t size)
+struct log_entry *node_log_entry_open(struct node *node, struct node_log *log, size_t size)
 {
     struct log_entry *entry = log_entry_at(&log->queue, log->queue.prev);
+    size_t used = entry ? entry->size + log->redo.unlogged_size : 0;
 
     ensure(log->state == LOG_LEADING);
-    if (!entry || (size > 0 && entry->size > 0 && entry->size + size > ENTRY_SIZE_MAX)) {
+    if (entry && !entry->recent && size > 0 && used > 0 && used + size > LOG_ENTRY_SIZE)
+        node_log_redo_close(node, log, entry);
+    if (!entry || entry->recent) {
         entry = node_log_entry_new(log);
         list_push_back(&log->queue, &entry->in_log);
     }
     if (log->driver == 0)
         node_logs_wake(node, node->now);
     return entry;
+}
+
+void node_log_entry_touch(struct node_log *log, struct log_entry *entry)
+{
+    entry->needs_write = true;
+    entry->keys = log->keys;
+    entry->locks = log->locks;
+    entry->version = log->version;
 }
 
 void node_log_end_chunks(struct node *node, struct list *holders, enum chunks_outcome outcome)
@@ -55,14 +64,15 @@ void node_log_end_chunks(struct node *node, struct list *holders, enum chunks_ou
 void node_log_entry_free(struct node *node, struct node_log *log, struct log_entry *entry,
                          struct list *waiters)
 {
-    struct log_change *changes = entry ? (void *)entry->changes.data : NULL;
-
     if (!entry)
         return;
-    for (size_t i = 0; i < entry->changes.size / sizeof(*changes); i++) {
-        node_log_row_unpin(node, log, changes[i].row);
-        blob_drop(&changes[i].value);
-        blob_drop(&changes[i].base);
+    array_each (struct log_put, put, (struct log_put *)(void *)entry->puts.data,
+                entry->puts.size / sizeof(struct log_put)) {
+        if (put->row)
+            node_log_row_unpin(node, log, put->row);
+        blob_drop(&put->name);
+        blob_drop(&put->value);
+        blob_drop(&put->base);
     }
     list_move_all(waiters, &entry->waiters);
     list_move_all(waiters, &entry->barriers);
@@ -70,7 +80,8 @@ void node_log_entry_free(struct node *node, struct node_log *log, struct log_ent
     node_log_end_chunks(node, &entry->chunks_writing, CHUNKS_UNKNOWN);
     node_log_end_chunks(node, &entry->chunks_stored, CHUNKS_UNKNOWN);
     list_remove(&entry->in_log);
-    buffer_close(&entry->changes);
+    buffer_close(&entry->puts);
+    blob_drop(&entry->recent);
     blob_drop(&entry->encoded);
     free(entry);
 }
@@ -80,17 +91,17 @@ static size_t write_size(struct slice key, size_t row_size)
     return LOG_ROW_OVERHEAD + key.size + row_size;
 }
 
-/* Returns the version of a row, and adds 1 to `keys` if it has a value, and to `locks` if a
- * transaction has locked it. */
-static uint64_t write_inspect(struct slice row, uint64_t *keys, uint32_t *locks)
+struct log_facts node_log_inspect(struct slice row)
 {
     SCRATCH struct crdt_object object;
 
     if (row.size == 0 || crdt_object_decode(row, &object) != STATUS_OK)
-        return 0;
-    *locks += crdt_order_is_locked(&object);
-    *keys += !crdt_object_is_dead(&object, 0) && crdt_order_version(&object) > 1;
-    return object.entry_count == 1 ? crdt_order_version(&object) : 0;
+        return (struct log_facts){0};
+    return (struct log_facts){.version = object.entry_count == 1 ? crdt_order_version(&object) : 0,
+                              .gone = crdt_object_gone(&object),
+                              .has_value = !crdt_object_is_dead(&object, 0) &&
+                                           crdt_order_version(&object) > 1,
+                              .is_locked = crdt_order_is_locked(&object)};
 }
 
 /* With history, a new version names the one before it. Garbage collection may drop a tombstone
@@ -107,125 +118,99 @@ static bool write_repeats_tombstone(const struct log_write *write, bool has_hist
     return crdt_object_is_dead(&object, 0) && crdt_order_revision(&object) > 1;
 }
 
-size_t node_log_write_size(const struct log_write *write, bool has_history)
+static struct log_put *entry_append(struct node_log *log, struct log_entry *entry, size_t size)
 {
-    uint64_t version;
+    struct log_put *put = (void *)buffer_reserve(&entry->puts, sizeof(*put));
 
-    return write_size(write->key, blob_slice(write->row).size) +
-           (write_repeats_tombstone(write, has_history, &version)
-                ? write_size(write->key, write->before.size)
-                : 0);
+    ensure(put);
+    *put = (struct log_put){0};
+    entry->puts.size += sizeof(*put);
+    entry->size += size;
+    log->queued_size += size;
+    return put;
 }
 
-static struct log_change *entry_append(struct log_entry *entry, struct log_row *row)
+static struct log_put *entry_append_key(struct node_log *log, struct log_entry *entry,
+                                        struct log_row *row, struct blob *value)
 {
-    struct log_change *change = (void *)buffer_reserve(&entry->changes, sizeof(*change));
+    struct log_put *put = entry_append(log, entry, write_size(log_row_name(row), value->size));
 
-    ensure(change);
-    *change = (struct log_change){.row = row};
+    put->row = row;
+    put->value = value;
     row->entry = entry->number;
-    row->position = (uint32_t)(entry->changes.size / sizeof(*change));
-    entry->changes.size += sizeof(*change);
-    return change;
+    row->position = (uint32_t)(entry->puts.size / sizeof(*put) - 1);
+    return put;
+}
+
+void node_log_entry_put_other(struct node_log *log, struct log_entry *entry, struct slice name,
+                              struct blob *value)
+{
+    struct log_put *put = entry_append(log, entry, write_size(name, value->size));
+
+    put->name = blob_keep(name);
+    put->value = value;
+    entry->needs_write = true;
 }
 
 /* History needs every version. Without it, an entry has only the last version of each key. */
-static void entry_add(struct node_log *log, struct log_entry *entry, const struct log_write *write,
-                      bool has_history)
+static struct log_put *entry_add(struct node_log *log, struct log_entry *entry, struct log_row *row,
+                                 const struct log_write *write, bool has_history)
 {
-    struct log_row *row = node_log_row_pin(log, write->key);
-    uint32_t was_locked = 0;
-    uint64_t had = 0, has = 0, base = write_inspect(write->before, &had, &was_locked);
-    struct log_change *change;
-    uint64_t version;
+    struct log_facts before = node_log_inspect(write->before);
+    struct log_put *put;
 
-    if (row->entry != entry->number && write_repeats_tombstone(write, has_history, &version)) {
-        change = entry_append(entry, row);
-        change->value = blob_keep(write->before);
-        change->version = version;
-        entry->size += write_size(write->key, write->before.size);
+    if (row->entry == entry->number && !has_history) {
+        put = (struct log_put *)(void *)entry->puts.data + row->position;
+        row->pins--;
+        entry->size += write->row->size - put->value->size;
+        log->queued_size += write->row->size - put->value->size;
+        blob_drop(&put->value);
+        put->value = blob_take(write->row);
+        return put;
+    }
+    put = entry_append_key(log, entry, row, blob_take(write->row));
+    put->base_version = before.version;
+    if (!has_history && before.has_value && before.version != 0 &&
+        write->before.size >= DELTA_SIZE_MIN && write->before.size <= DELTA_SIZE_MAX)
+        put->base = row->value ? blob_take(row->value) : blob_keep(write->before);
+    return put;
+}
+
+void node_log_entry_put(struct node *node, struct node_log *log, const struct log_write *write,
+                        bool has_history)
+{
+    uint64_t version;
+    bool repeats = write_repeats_tombstone(write, has_history, &version);
+    struct log_row *row = node_log_row_pin(log, write->key);
+    size_t size = write_size(write->key, write->row->size) +
+                  (repeats ? write_size(write->key, write->before.size) : 0);
+    size_t unlogged = row->changes.size - row->logged; /* which the row replaces */
+    struct log_entry *entry = log_entry_at(&log->queue, log->queue.prev);
+    struct log_put *put;
+
+    if (unlogged < size / 2 ||
+        entry->size + log->redo.unlogged_size - unlogged + size > LOG_CHANGES_SIZE_MAX)
+        entry = node_log_entry_open(node, log, size);
+    if (repeats && row->entry != entry->number) {
+        entry_append_key(log, entry, row, blob_keep(write->before))->version = version;
         row->pins++;
     }
-    if (row->entry == entry->number && !has_history) {
-        change = (struct log_change *)(void *)entry->changes.data + row->position;
-        row->pins--;
-        entry->size -= write_size(write->key, change->value->size);
-        blob_drop(&change->value);
-    } else {
-        bool has_base = !has_history && had && base != 0 && write->before.size >= DELTA_SIZE_MIN &&
-                        write->before.size <= DELTA_SIZE_MAX;
-
-        change = entry_append(entry, row);
-        change->base_version = base;
-        if (has_base)
-            change->base = row->value ? blob_take(row->value) : blob_keep(write->before);
-    }
-    change->value = blob_take(write->row);
-    change->version = write_inspect(blob_slice(write->row), &has, &log->locks);
-    log->locks -= was_locked <= log->locks ? was_locked : 0;
-    if (was_locked) /* if a move has brought that lock, another one is now missing in the count */
-        node_log_count_reset(log);
-    node_log_walks_note(log, write->key, blob_slice(write->row));
-    change->writer = write->writer;
+    put = entry_add(log, entry, row, write, has_history);
+    put->version = node_log_inspect(blob_slice(write->row)).version;
+    put->writer = write->writer;
     blob_drop(&row->value);
     row->value = blob_take(write->row);
-    entry->size += write_size(write->key, write->row->size);
     entry->adds_data |= write->adds_data;
     if (write->chunks)
         list_push_back(&entry->chunks_new, &write->chunks->in_load);
-    if (change->version > log->version)
-        log->version = change->version;
-    if (log->keys != LOG_KEYS_UNKNOWN) /* it can be too low only after most replicas were lost */
-        log->keys = log->keys + has < had ? LOG_KEYS_UNKNOWN : log->keys + has - had;
-}
-
-void node_log_put(struct node *node, struct node_log *log, const struct log_write *writes,
-                  uint32_t count)
-{
-    bool has_history = node_history_is_on(node, log->ns);
-    struct log_entry *entry;
-    size_t size = 0;
-
-    for (uint32_t i = 0; i < count; i++)
-        size += node_log_write_size(&writes[i], has_history);
-    ensure(size <= LOG_CHANGES_SIZE_MAX);
-    entry = entry_open(node, log, size);
-    log->queued_size -= entry->size;
-    for (uint32_t i = 0; i < count; i++)
-        entry_add(log, entry, &writes[i], has_history);
-    log->queued_size += entry->size;
-    entry->needs_write = true;
-    entry->is_undated |= !has_history;
-    entry->keys = log->keys;
-    entry->locks = log->locks;
-    entry->version = log->version;
-}
-
-uint64_t node_log_touch(struct node *node, struct node_log *log)
-{
-    struct log_entry *entry = entry_open(node, log, 0);
-
-    entry->needs_write = true;
-    return entry->number;
+    if (put->version > log->version)
+        log->version = put->version;
+    node_log_entry_touch(log, entry);
 }
 
 void node_log_await_commit(struct node *node, struct node_log *log, struct node_task *task)
 {
-    list_push_back(&entry_open(node, log, 0)->waiters, &task->in_load);
-}
-
-void node_log_await_install(struct node *node, struct node_log *log, struct node_task *task,
-                            uint64_t time)
-{
-    if (time > log->closed) {
-        struct log_entry *entry = entry_open(node, log, 0);
-
-        log->closed = time;
-        entry->version = log->version = time > log->version ? time : log->version;
-        entry->needs_write = true;
-    }
-    node_history_raise(node, time);
-    list_push_back(&entry_open(node, log, 0)->barriers, &task->in_load);
+    list_push_back(&node_log_entry_open(node, log, 0)->waiters, &task->in_load);
 }
 
 /* --- chunks */

@@ -9,6 +9,7 @@
 #define READ_US INSTANT_S(4)
 #define FOLLOWED_US INSTANT_S(1)
 #define FLUSH_US INSTANT_S(5)
+#define REDO_TICKS 8u /* a sequencer that is alive empties an idle redo log sooner */
 
 struct log_install {
     struct list in_installs;
@@ -16,7 +17,7 @@ struct log_install {
     uint64_t task; /* that writes the tail */
     uint64_t layout;
     uint64_t id, stable; /* of the tail */
-    struct blob *entry;  /* the namespace, and then the rows */
+    struct blob *entry;  /* the rows */
     struct reader rows;  /* that have no task yet */
     uint32_t in_flight;
     struct list loading;     /* the tasks that have not queued their write yet, by `in_named` */
@@ -86,7 +87,7 @@ static bool install_start_row(struct node *node, struct log_install *install,
         return false;
     task->memory = blob_take(install->entry);
     task->op.kind = OP_GET;
-    task->op.ns = slice_of(install->entry->data, install->log->ns.size);
+    task->op.ns = node_log_row_namespace(install->log, item->key);
     task->op.key = item->key;
     task->op.kv.body = item->bytes;
     task->op.writer = item->writer;
@@ -159,12 +160,8 @@ void node_log_install(struct node *node, const struct node_task *task, struct sl
         install->status = STATUS_BAD;
     install->id = tail.id;
     install->stable = install->status == STATUS_OK ? tail.stable : 0;
-    install->entry = blob_new(log->ns.size + tail.chosen.size);
-    ensure(install->entry);
-    memcpy(install->entry->data, log->ns.data, log->ns.size);
-    if (tail.chosen.size > 0)
-        memcpy(install->entry->data + log->ns.size, tail.chosen.data, tail.chosen.size);
-    install->rows = reader_over(slice_of(install->entry->data + log->ns.size, tail.chosen.size));
+    install->entry = blob_keep(tail.chosen);
+    install->rows = reader_over(blob_slice(install->entry));
     list_push_back(&node->state.logs->installs, &install->in_installs);
     install_run(node, install);
 }
@@ -236,12 +233,50 @@ static struct slice item_from_quorum(struct node *node, const struct node_task *
                : shown;
 }
 
+/* Writes the row of an item, unless that is empty. */
+static void item_write(struct node *node, struct node_task *task, struct slice next,
+                       const struct hash16 *before)
+{
+    struct crdt_object *object = &node->object_b;
+    enum status status;
+
+    if (next.size == 0 || crdt_object_decode(next, object) != STATUS_OK) {
+        node_log_item_done(node, task, next.size == 0 ? STATUS_OK : STATUS_BAD);
+        return;
+    }
+    node_task_go(task, STEP_WRITE);
+    status = node_write_object(node, task, next, object, before);
+    list_remove(&task->in_named);
+    if (status != STATUS_OK)
+        node_log_item_done(node, task, status);
+    else
+        install_run(node, install_find(node, LOG_TASK(task)->parent));
+}
+
+/* A retained row never changes, except that a purge replaces it. */
+static void item_retain(struct node *node, struct node_task *task, struct slice row_key,
+                        struct slice kept, const struct hash16 *before)
+{
+    if (node->object_a.entry_count > 0) {
+        item_write(node, task, kept, before);
+        return;
+    }
+    if (crdt_object_decode(task->op.kv.body, &node->object_b) == STATUS_OK)
+        node_policy_count(node, task->op.ns, place_partition(node->place, task->hash_prefix),
+                          row_key.size + STORE_RECORD_HEADER + task->op.kv.body.size,
+                          crdt_object_stamp_max(&node->object_b));
+    item_write(node, task, task->op.kv.body, before);
+}
+
 void node_log_item_loaded(struct node *node, struct node_task *task, enum status status,
                           struct slice row)
 {
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
     struct slice row_key = node_task_key(task, buffer);
     struct crdt_object *ours = &node->object_a, *theirs = &node->object_b;
+    /* A queued write may still fail, so a task that relies on it waits for one of its own. */
+    struct slice kept =
+        status == STATUS_OK && store_pending_get(node->pending, row_key) ? row : SLICE_NONE;
     struct slice next = task->op.kv.body;
     struct hash16 before;
     uint64_t version;
@@ -255,6 +290,10 @@ void node_log_item_loaded(struct node *node, struct node_task *task, enum status
     /* A replica that is recovering the partition may still discard it. */
     if (node_lacks_prefix(node, task->hash_prefix) || node_gc_is_purging(node, task->hash_prefix)) {
         node_log_item_done(node, task, STATUS_RECOVERING);
+        return;
+    }
+    if (store_name_is_version(task->op.key)) {
+        item_retain(node, task, row_key, kept, &before);
         return;
     }
     if (LOG_TASK(task)->base != 0 && version < LOG_TASK(task)->version) {
@@ -273,22 +312,7 @@ void node_log_item_loaded(struct node *node, struct node_task *task, enum status
     }
     if (version > LOG_TASK(task)->version && LOG_TASK(task)->base == 0)
         node_retain_copy(node, task, next, ours);
-    if (version >= crdt_order_version(theirs)) {
-        if (!store_pending_get(node->pending, row_key) || status != STATUS_OK) {
-            node_log_item_done(node, task, STATUS_OK);
-            return;
-        }
-        next = row; /* the queued write may still fail, so this task waits for one of its own */
-    }
-    if (crdt_object_decode(next, theirs) != STATUS_OK)
-        ensure_unreachable();
-    node_task_go(task, STEP_WRITE);
-    status = node_write_object(node, task, next, theirs, &before);
-    list_remove(&task->in_named);
-    if (status != STATUS_OK)
-        node_log_item_done(node, task, status);
-    else
-        install_run(node, install_find(node, LOG_TASK(task)->parent));
+    item_write(node, task, version >= crdt_order_version(theirs) ? kept : next, &before);
 }
 
 /* --- the stored tail */
@@ -359,8 +383,10 @@ void node_log_tail_loaded(struct node *node, struct node_task *task, enum status
                             object->value_count > 0 ? object->values[0].body : SLICE_NONE, &tail))
         return;
     log->stable = tail.stable;
-    if (tail.id == log->seen_id && !log->is_flushing &&
-        (tail.chosen.size + tail.proposed.size > 0 || log->kept > tail.stable))
+    log->seen_ticks = tail.id == log->seen_id ? log->seen_ticks + 1 : 0;
+    if (log->seen_ticks > 0 && !log->is_flushing &&
+        (tail.chosen.size + tail.proposed.size > 0 || log->kept > tail.stable ||
+         (tail.redo.has_work && log->seen_ticks >= REDO_TICKS)))
         tail_flush(node, log, log->kept > tail.version ? log->kept : 0);
     log->kept = 0;
     log->seen_id = tail.id;

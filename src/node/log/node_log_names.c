@@ -86,29 +86,42 @@ bool node_log_names_reply(struct node *node, const struct op_list *request, stru
 
 /* --- the changes during a walk */
 
-static void walk_note(struct log_walk *walk, struct slice key, struct slice row)
+static void walk_note(struct log_walk *walk, struct slice key, uint64_t gone)
 {
-    SCRATCH struct crdt_object object;
-    uint64_t *gone;
+    uint64_t *noted;
 
     if (walk->is_failed || !slice_has_prefix(key, walk->prefix) ||
         slice_compare(key, walk->after) <= 0)
         return;
-    gone = map_get(&walk->changed, key);
-    if (!gone && (gone = malloc(sizeof(*gone))) &&
-        map_put(&walk->changed, key, gone) != STATUS_OK) {
-        free(gone);
-        gone = NULL;
+    noted = map_get(&walk->changed, key);
+    if (!noted && (noted = malloc(sizeof(*noted))) &&
+        map_put(&walk->changed, key, noted) != STATUS_OK) {
+        free(noted);
+        noted = NULL;
     }
-    walk->is_failed = !gone || crdt_object_decode(row, &object) != STATUS_OK;
-    if (!walk->is_failed)
-        *gone = crdt_object_gone(&object);
+    walk->is_failed = !noted;
+    if (noted)
+        *noted = gone;
 }
 
-void node_log_walks_note(struct node_log *log, struct slice key, struct slice row)
+void node_log_walks_note(struct node_log *log, struct slice key, uint64_t gone)
 {
     list_each (struct log_walk, walk, &log->walks, in_log)
-        walk_note(walk, key, row);
+        walk_note(walk, key, gone);
+}
+
+/* Notes the keys that are dirty or in entries, because the index may not show them yet. */
+static void walk_note_unstored(const struct node_log *log, struct log_walk *walk)
+{
+    const struct map_entry *at = NULL;
+    void *value;
+
+    while ((at = map_next(&log->rows, at, NULL, &value))) {
+        struct log_row *row = value;
+
+        if (row->pins > 0)
+            walk_note(walk, log_row_name(row), node_log_row_gone(row));
+    }
 }
 
 /* --- starting and ending */
@@ -140,7 +153,8 @@ void node_log_walks_clear(struct node_log *log, struct list *waiters)
 /* A lock may belong to a transaction that has committed, and the index does not show it. */
 static bool walk_is_possible(struct node *node, const struct node_log *log)
 {
-    return log->locks == 0 && node_log_trusts_all(node, log) && node_clock_is_known(node);
+    return log->locks == 0 && log->redo.unreplayed.count == 0 && node_log_trusts_all(node, log) &&
+           node_clock_is_known(node);
 }
 
 /* Returns the key of the index for a name, followed by a zero byte. */
@@ -169,11 +183,8 @@ static bool walk_start(struct node *node, struct node_log *log, struct log_walk 
                        const struct node_task *task)
 {
     struct slice from = walk_index_key(node, task, walk->prefix);
-    const struct map_entry *at = NULL;
     struct store_range range;
     struct node_read *read;
-    struct slice key;
-    void *value;
 
     from.size--;
     walk->name_at = from.size - walk->prefix.size;
@@ -189,9 +200,7 @@ static bool walk_start(struct node *node, struct node_log *log, struct log_walk 
         return false;
     read->row_key = blob_keep(log->ns);
     walk->read = read->ticket;
-    while ((at = map_next(&log->rows, at, &key, &value)))
-        if (((struct log_row *)value)->pins > 0)
-            walk_note(walk, key, blob_slice(((struct log_row *)value)->value));
+    walk_note_unstored(log, walk);
     return true;
 }
 

@@ -1,23 +1,22 @@
-/* node_log_replies.c: the replies that the tail keeps, so that a request on several keys takes
- * effect once, whichever sequencers it reaches. As in a row (crdt_order.c), each entry peer issues
- * increasing ids, and an id that is neither listed nor above the forgotten ones may have run.
+/* node_log_replies.c: the replies that the redo log keeps, so that a request takes effect once,
+ * whichever sequencers it reaches. As in a row (crdt_order.c), each entry peer issues increasing
+ * ids, and an id that is neither listed nor above the forgotten ones may have run.
  *
- *   replies   forgotten u64 | n u16 | n x (actor u64 | forgotten u64) |
- *             m x (actor u64 | stamp u64 | status u8 | size u32 | bytes) */
+ *   reply record   name: actor u64 | stamp u64 | status u8      bytes: the reply
+ *   actors         forgotten u64 | n u16 | n x (actor u64 | forgotten u64) */
 #include <stdlib.h>
 
 #include "node_log_impl.h"
 
-#define REPLY_SIZE_MAX (64u << 10)
-#define REPLIES_SIZE_MAX (256u << 10) /* bytes of all replies; later ones keep only their id */
-#define REPLIES_MAX 16384u
-#define REPLY_FIXED 21u
-#define REPLY_KEEP_US INSTANT_S(5) /* unless its entry peer releases it earlier */
-#define ACTOR_KEEP_US INSTANT_S(60)
+#define REPLIES_MAX 65536u
+#define REPLY_ID_SIZE 16u
+#define REPLY_KEEP_US INSTANT_S(3) /* beyond the timeout of its request, unless it is released */
+#define ACTOR_KEEP_US INSTANT_S(120)
+#define UNLOGGED UINT64_MAX
 
 struct kept_reply {
     struct dot id;
-    uint64_t entry;
+    uint64_t page; /* of the redo log, or UNLOGGED */
     instant since;
     enum status status;
     uint32_t size;
@@ -73,19 +72,18 @@ enum log_request node_log_find_reply(struct node *node, struct node_log *log, co
     return LOG_REQUEST_ANSWERED;
 }
 
-static void reply_add(const struct node *node, struct node_log *log, struct dot id, uint64_t entry,
+static void reply_add(const struct node *node, struct node_log *log, struct dot id, uint64_t page,
                       const struct log_reply *reply)
 {
-    bool fits = reply->bytes.size <= REPLY_SIZE_MAX;
-    struct kept_reply *kept = malloc(sizeof(*kept) + (fits ? reply->bytes.size : 0));
-    uint8_t buffer[16];
+    struct kept_reply *kept = malloc(sizeof(*kept) + reply->bytes.size);
+    uint8_t buffer[REPLY_ID_SIZE];
 
     ensure(kept);
     *kept = (struct kept_reply){.id = id,
-                                .entry = entry,
+                                .page = page,
                                 .since = node->now,
-                                .status = fits ? reply->status : STATUS_UNKNOWN_OUTCOME,
-                                .size = fits ? (uint32_t)reply->bytes.size : 0};
+                                .status = reply->status,
+                                .size = (uint32_t)reply->bytes.size};
     if (kept->size > 0)
         memcpy(kept->bytes, reply->bytes.data, kept->size);
     free(map_remove(&log->replies, reply_key(id, buffer)));
@@ -93,29 +91,45 @@ static void reply_add(const struct node *node, struct node_log *log, struct dot 
         ensure_unreachable();
 }
 
-void node_log_keep_reply(struct node *node, struct node_log *log, struct dot id,
-                         const struct log_reply *reply)
+size_t node_log_reply_size(const struct log_reply *reply)
 {
-    reply_add(node, log, id, node_log_touch(node, log), reply);
+    return LOG_RECORD_OVERHEAD + REPLY_ID_SIZE + 1 + reply->bytes.size;
 }
 
-/* Drops what is released or old, and returns the size of the rest up to an entry. */
-static size_t replies_trim(struct node *node, struct node_log *log, uint64_t entry)
+void node_log_reply_keep(struct node *node, struct node_log *log, struct dot id,
+                         const struct log_reply *reply)
+{
+    reply_add(node, log, id, UNLOGGED, reply);
+    log->redo.unlogged_size += node_log_reply_size(reply);
+}
+
+void node_log_reply_recover(struct node *node, struct node_log *log,
+                            const struct log_record *record, uint64_t page)
+{
+    struct reader in = reader_over(record->name);
+    struct dot id = {.actor = read_u64(&in)};
+    struct log_reply reply = {.bytes = record->bytes};
+
+    id.stamp = read_u64(&in);
+    reply.status = status_from_wire(read_u8(&in));
+    if (reader_is_done(&in) && id.stamp > actor_of(node, log, id.actor)->forgotten)
+        reply_add(node, log, id, page, &reply);
+}
+
+void node_log_replies_trim(struct node *node, struct node_log *log)
 {
     const struct map_entry *at = NULL, *previous = NULL;
-    size_t size = 0;
     void *value;
 
     while ((at = map_next(&log->replies, previous, NULL, &value))) {
         struct kept_reply *kept = value;
         struct log_actor *actor = actor_of(node, log, kept->id.actor);
-        uint8_t buffer[16];
+        uint8_t buffer[REPLY_ID_SIZE];
 
-        if (kept->entry > entry)
+        if (kept->page == UNLOGGED)
             break;
         if (kept->id.stamp > actor->released && log->replies.count <= REPLIES_MAX &&
-            (kept->entry == entry || node->now < kept->since + REPLY_KEEP_US)) {
-            size += REPLY_FIXED + kept->size;
+            node->now < kept->since + INSTANT_MS(node->config.request_timeout_ms) + REPLY_KEEP_US) {
             previous = at;
             continue;
         }
@@ -126,38 +140,56 @@ static size_t replies_trim(struct node *node, struct node_log *log, uint64_t ent
     for (uint32_t i = log->actor_count; i-- > 0;)
         if (node->now >= log->actors[i].used + ACTOR_KEEP_US)
             actor_drop(log, &log->actors[i]);
-    return size;
 }
 
-struct slice node_log_replies_encode(struct node *node, struct node_log *log, uint64_t entry)
+uint64_t node_log_replies_needed(const struct node_log *log, uint64_t until, size_t *size)
 {
-    size_t size = replies_trim(node, log, entry), kept_size = 0;
-    struct writer out = effects_writer(node->fx, 10 + 16 * log->actor_count + size);
-    const struct map_entry *at = NULL;
+    uint64_t first = UNLOGGED;
     void *value;
+
+    for (const struct map_entry *at = NULL; (at = map_next(&log->replies, at, NULL, &value));) {
+        const struct kept_reply *kept = value;
+
+        first = kept->page < first ? kept->page : first;
+        if (kept->page < until)
+            *size += node_log_reply_size(&(struct log_reply){.bytes.size = kept->size});
+    }
+    return first;
+}
+
+void node_log_replies_log(struct node_log *log, uint64_t until)
+{
+    void *value;
+
+    for (const struct map_entry *at = NULL; (at = map_next(&log->replies, at, NULL, &value));) {
+        struct kept_reply *kept = value;
+        uint8_t name[REPLY_ID_SIZE + 1];
+
+        if (kept->page >= until && kept->page != UNLOGGED)
+            continue;
+        (void)reply_key(kept->id, name);
+        name[REPLY_ID_SIZE] = (uint8_t)kept->status;
+        kept->page = log->redo.extent.next_page;
+        node_log_redo_put(log, &(struct log_record){RECORD_REPLY, slice_of(name, sizeof name),
+                                                    slice_of(kept->bytes, kept->size)});
+    }
+}
+
+struct slice node_log_actors_encode(struct node *node, const struct node_log *log)
+{
+    struct writer out = effects_writer(node->fx, 10 + 16 * log->actor_count);
 
     write_u64(&out, log->forgotten);
     write_u16(&out, (uint16_t)log->actor_count);
-    for (uint32_t i = 0; i < log->actor_count; i++) {
-        write_u64(&out, log->actors[i].actor);
-        write_u64(&out, log->actors[i].forgotten);
-    }
-    while ((at = map_next(&log->replies, at, NULL, &value))) {
-        const struct kept_reply *kept = value;
-        bool fits = (kept_size += kept->size) <= REPLIES_SIZE_MAX;
-
-        if (kept->entry > entry)
-            break;
-        write_u64(&out, kept->id.actor);
-        write_u64(&out, kept->id.stamp);
-        write_u8(&out, (uint8_t)(fits ? kept->status : STATUS_UNKNOWN_OUTCOME));
-        write_u32(&out, fits ? kept->size : 0);
-        write_slice(&out, slice_of(kept->bytes, fits ? kept->size : 0));
+    array_each (const struct log_actor, actor, log->actors, log->actor_count) {
+        write_u64(&out, actor->actor);
+        write_u64(&out, actor->forgotten);
     }
     return writer_done(&out);
 }
 
-void node_log_replies_decode(struct node *node, struct node_log *log, struct slice bytes)
+/* A tail of format 1 continues with replies, whose requests have ended with their peers. */
+void node_log_actors_decode(struct node *node, struct node_log *log, struct slice bytes)
 {
     struct reader in = reader_over(bytes);
 
@@ -166,15 +198,6 @@ void node_log_replies_decode(struct node *node, struct node_log *log, struct sli
         struct log_actor *actor = actor_of(node, log, read_u64(&in));
 
         actor->forgotten = read_u64(&in);
-    }
-    while (reader_left(&in) > 0 && !in.is_bad) {
-        struct dot id = {.actor = read_u64(&in)};
-        struct log_reply reply;
-
-        id.stamp = read_u64(&in);
-        reply.status = status_from_wire(read_u8(&in));
-        reply.bytes = read_slice(&in, read_u32(&in));
-        reply_add(node, log, id, 0, &reply);
     }
 }
 

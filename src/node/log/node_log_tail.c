@@ -1,21 +1,22 @@
 /* node_log_tail.c: the stored form of a tail. All numbers are big-endian.
  *
  *   tail    format u8 | id u64 | origin u64 | stable u64 | version u64 | closed u64 | keys u64 |
- *           locks u32 | chosen entry | proposed entry | replies (node_log_replies.c)
+ *           locks u32 | chosen entry | proposed entry | redo | actors (node_log_replies.c)
+ *   redo    first page u64 | next page u64 | has work u8 | size u32 | records (node_log_redo.c)
  *   entry   size u32 | n x row
  *   row     key size u16 | key | version u64 | base u64 | writer u32 | size u32 | bytes
  *
  * If `base` is 0, the bytes are an encoded object. Otherwise they are the difference from the
- * object with that version (node_log_delta.c). */
+ * object with that version (node_log_delta.c). A tail of format 1 has no redo log. */
 #include "node_log_impl.h"
 
-#define TAIL_FORMAT 1u
-#define TAIL_FIXED (1u + 6 * 8 + 3 * 4)
+#define TAIL_FORMAT 2u
+#define TAIL_FIXED (2u + 8 * 8 + 4 * 4)
 
 struct blob *node_log_tail_encode(const struct log_tail *tail)
 {
-    struct blob *bytes =
-        blob_new(TAIL_FIXED + tail->chosen.size + tail->proposed.size + tail->replies.size);
+    struct blob *bytes = blob_new(TAIL_FIXED + tail->chosen.size + tail->proposed.size +
+                                  tail->recent.size + tail->actors.size);
     struct writer out;
 
     ensure(bytes && bytes->size <= LOG_TAIL_SIZE_MAX);
@@ -30,18 +31,23 @@ struct blob *node_log_tail_encode(const struct log_tail *tail)
     write_u32(&out, tail->locks);
     write_sized32(&out, tail->chosen);
     write_sized32(&out, tail->proposed);
-    write_slice(&out, tail->replies);
+    write_u64(&out, tail->redo.first_page);
+    write_u64(&out, tail->redo.next_page);
+    write_u8(&out, tail->redo.has_work);
+    write_sized32(&out, tail->recent);
+    write_slice(&out, tail->actors);
     return bytes;
 }
 
 bool node_log_tail_decode(struct slice bytes, struct log_tail *tail)
 {
     struct reader in = reader_over(bytes);
+    uint8_t format = read_u8(&in);
 
     *tail = (struct log_tail){0};
     if (bytes.size == 0)
         return true;
-    if (read_u8(&in) != TAIL_FORMAT)
+    if (format == 0 || format > TAIL_FORMAT)
         return false;
     tail->id = read_u64(&in);
     tail->origin = read_u64(&in);
@@ -52,8 +58,14 @@ bool node_log_tail_decode(struct slice bytes, struct log_tail *tail)
     tail->locks = read_u32(&in);
     tail->chosen = read_slice(&in, read_u32(&in));
     tail->proposed = read_slice(&in, read_u32(&in));
-    tail->replies = read_slice(&in, reader_left(&in));
-    return !in.is_bad;
+    if (format > 1) {
+        tail->redo.first_page = read_u64(&in);
+        tail->redo.next_page = read_u64(&in);
+        tail->redo.has_work = read_u8(&in);
+        tail->recent = read_slice(&in, read_u32(&in));
+    }
+    tail->actors = read_slice(&in, reader_left(&in));
+    return !in.is_bad && tail->redo.first_page <= tail->redo.next_page;
 }
 
 bool node_log_tail_open(const struct node *node, struct slice ns, struct slice bytes,
@@ -66,27 +78,28 @@ bool node_log_tail_open(const struct node *node, struct slice ns, struct slice b
         return false;
     /* Timestamps are normally even, but the one that ends a move of keys is odd. */
     if (tail->origin != origin)
-        *tail = (struct log_tail){
-            .origin = origin, .version = tail->version, .keys = origin % 2 ? LOG_KEYS_UNKNOWN : 0};
+        *tail = (struct log_tail){.origin = origin,
+                                  .version = tail->version,
+                                  .keys = origin % 2 ? LOG_KEYS_UNKNOWN : 0,
+                                  .redo = {tail->redo.next_page, tail->redo.next_page}};
     return true;
 }
 
-static void tail_put_row(struct writer *out, const struct log_change *change)
+static void tail_put_row(struct writer *out, const struct log_put *put)
 {
-    struct slice value = blob_slice(change->value);
+    struct slice value = blob_slice(put->value);
     struct writer whole;
     uint8_t *sizes;
 
-    write_u16(out, change->row->key_size);
-    write_slice(out, slice_of(change->row->key, change->row->key_size));
-    write_u64(out, change->version);
+    write_sized16(out, put->row ? log_row_name(put->row) : blob_slice(put->name));
+    write_u64(out, put->version);
     whole = *out;
-    if (change->base) {
-        write_u64(out, change->base_version);
-        write_u32(out, change->writer);
+    if (put->base) {
+        write_u64(out, put->base_version);
+        write_u32(out, put->writer);
         sizes = out->data + out->size;
         write_u32(out, 0);
-        if (node_log_delta_put(out, blob_slice(change->base), value)) {
+        if (node_log_delta_put(out, blob_slice(put->base), value)) {
             write_u32(&(struct writer){sizes, .capacity = 4},
                       (uint32_t)(out->data + out->size - sizes - 4));
             return;
@@ -94,20 +107,20 @@ static void tail_put_row(struct writer *out, const struct log_change *change)
     }
     *out = whole;
     write_u64(out, 0);
-    write_u32(out, change->writer);
+    write_u32(out, put->writer);
     write_sized32(out, value);
 }
 
 struct blob *node_log_entry_encode(const struct log_entry *entry)
 {
-    const struct log_change *changes = (const void *)entry->changes.data;
+    const struct log_put *puts = (const void *)entry->puts.data;
     struct blob *bytes = blob_new(entry->size);
     struct writer out;
 
     ensure(bytes);
     out = writer_over(bytes->data, bytes->size);
-    for (size_t i = 0; i < entry->changes.size / sizeof(*changes); i++)
-        tail_put_row(&out, &changes[i]);
+    for (size_t i = 0; i < entry->puts.size / sizeof(*puts); i++)
+        tail_put_row(&out, &puts[i]);
     ensure(!out.is_full);
     bytes->size = out.size;
     return bytes;

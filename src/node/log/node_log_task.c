@@ -3,11 +3,6 @@
  * quorum shows is at least as new as every entry that has left the tail. */
 #include "node_log_impl.h"
 
-uint32_t node_log_window(const struct node *node)
-{
-    return node->tasks.capacity / 16 + 1;
-}
-
 /* Continues a task after its quorum read, or after that has failed. */
 static void task_read(struct node *node, struct node_task *task, enum status status,
                       struct slice row)
@@ -51,7 +46,8 @@ void node_log_loaded(struct node *node, struct node_task *task, enum status stat
     else if (LOG_TASK(task)->purpose == LOG_LOAD_TAIL)
         node_log_tail_loaded(node, task, status, row);
     else if ((status == STATUS_OK || status == STATUS_MISSING) &&
-             node_log_trusts(node, node_log_find(node, task->op.ns), task->hash_prefix) &&
+             node_log_trusts(node, node_log_of_row(node, task->op.ns, task->op.key),
+                             task->hash_prefix) &&
              !node_task_is_quarantined(node, task))
         node_log_row_loaded(node, task, STATUS_OK, status == STATUS_OK ? row : SLICE_NONE);
     else

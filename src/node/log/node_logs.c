@@ -1,4 +1,4 @@
-/* node_logs.c: the table of this peer's logs, and their timer. */
+/* node_logs.c: the table of this peer's logs, their timer, and the counters of each. */
 #include <stdlib.h>
 
 #include "node_log_impl.h"
@@ -8,6 +8,20 @@
 struct node_log *node_log_find(const struct node *node, struct slice ns)
 {
     return node->state.logs ? map_get(&node->state.logs->by_name, ns) : NULL;
+}
+
+void node_log_redo_clear(struct node_log *log)
+{
+    struct log_redo *redo = &log->redo;
+
+    buffer_close(&redo->recent);
+    buffer_close(&redo->page_sizes);
+    *redo = (struct log_redo){.recent.max = SIZE_MAX / 2,
+                              .page_sizes.max = SIZE_MAX / 2,
+                              .unreplayed = redo->unreplayed,
+                              .load_at = INSTANT_NEVER};
+    list_init(&redo->dirty);
+    list_init(&redo->unlogged);
 }
 
 struct node_log *node_log_of(struct node *node, struct slice ns)
@@ -27,7 +41,7 @@ struct node_log *node_log_of(struct node *node, struct slice ns)
         return NULL;
     }
     log->ns = slice_of(memcpy(log->name, ns.data, ns.size), ns.size);
-    log->flush_at = log->compare_at = log->send_at = INSTANT_NEVER;
+    log->flush_at = log->compare_at = log->send_at = log->checkpoint_at = INSTANT_NEVER;
     list_push_back(&node->state.logs->all, &log->in_logs);
     list_init(&log->queue);
     list_init(&log->installed);
@@ -35,6 +49,9 @@ struct node_log *node_log_of(struct node *node, struct slice ns)
     list_init(&log->delayed);
     list_init(&log->cached);
     list_init(&log->walks);
+    list_init(&log->barriers);
+    node_log_redo_clear(log);
+    map_init(&log->redo.unreplayed, UINT32_MAX, node->founding.hash_seed);
     map_init(&log->rows, UINT32_MAX, node->founding.hash_seed);
     map_init(&log->replies, UINT32_MAX, node->founding.hash_seed);
     return log;
@@ -51,4 +68,34 @@ void node_logs_wake(struct node *node, instant when)
 bool node_log_is_leading(struct node *node, const struct node_log *log)
 {
     return log->state == LOG_LEADING && log->layout == place_layout(node->place);
+}
+
+void node_log_resume(struct node *node, struct list *tasks, const struct node_outcome *outcome)
+{
+    struct list taken;
+
+    list_take_all(&taken, tasks);
+    list_drain (struct node_task, task, &taken, in_load)
+        node_task_call(task, logged, node, task, outcome);
+}
+
+/* A version has the form of a ballot and a counter, and its millisecond is that of the change. */
+uint64_t node_log_version(const struct node *node, struct node_log *log, uint64_t floor)
+{
+    uint64_t last = floor > log->version ? floor : log->version, ms = crdt_stamp_ms(last);
+
+    if (ms < node->wall_ms || last + CRDT_ONCE_MAX + 3 >= crdt_stamp_of(ms) + CRDT_BALLOT_VERSIONS)
+        last = crdt_stamp_of(ms < node->wall_ms ? node->wall_ms : ms + 1);
+    return log->version = last + 1;
+}
+
+void node_log_count_key(struct node_log *log, bool had, bool has)
+{
+    if (log->keys != LOG_KEYS_UNKNOWN) /* it can be too low only after most replicas were lost */
+        log->keys = log->keys + has < had ? LOG_KEYS_UNKNOWN : log->keys + has - had;
+}
+
+uint32_t node_log_window(const struct node *node)
+{
+    return node->tasks.capacity / 16 + 1;
 }

@@ -40,6 +40,7 @@ enum status node_strong_run_steps(struct node *node, struct node_task *task,
 
     call.steps = task->op.kv.body;
     call.was_absent = &was_absent;
+    call.open = answers->open;
     call.seed = edit_seed(task);
     call.default_expiry = node_value_expiry(node, task->op.ns, call.wall_ms);
     call.clock = &node->script_clock;

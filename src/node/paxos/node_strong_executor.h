@@ -11,6 +11,7 @@
 struct strong_answers {
     struct buffer bytes;
     uint64_t revision;
+    struct value_open **open; /* for the steps, as in struct value_call */
 };
 /* Applies the steps of a task to `object`, and appends their answers. `round` holds the chunks, and
  * may be NULL. OK: the row must be written. NOT_MODIFIED: there are only answers. */

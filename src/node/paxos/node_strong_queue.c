@@ -39,7 +39,7 @@ static bool queue_is_empty_key(const struct node *node, const struct crdt_object
 static bool queue_has_backlog(struct node *node, const struct crdt_object *object)
 {
     return !queue_is_empty_key(node, object) &&
-           (object->values[0].body.size >= BACKLOG_SIZE || node_value_has_chunks(node, object));
+           node->value_type->weight(node_value_body(node, object)) >= BACKLOG_SIZE;
 }
 
 static uint64_t queue_revision(const struct crdt_object *object)

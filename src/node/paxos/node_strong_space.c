@@ -38,14 +38,14 @@ static bool space_adds_data(const struct node *node, const struct crdt_object *b
            !(slice_equal(new->body, old->body) && slice_equal(new->meta, old->meta));
 }
 
-/* Returns by how many bytes a collection with chunks has grown. */
+/* Returns by how many bytes a collection has grown, which its body may not show. */
 static uint64_t space_chunked_growth(const struct node *node, const struct crdt_object *before,
                                      const struct crdt_object *after)
 {
     const struct crdt_value *new = after->values;
     uint64_t old = before->value_count > 0 ? space_weight(node, before->values) : 0, weight;
 
-    if (new->kind != node->value_type->kind || !node->value_type->has_chunks(new->body))
+    if (new->kind != node->value_type->kind)
         return 0;
     weight = space_weight(node, new);
     return weight > old ? weight - old : 0;

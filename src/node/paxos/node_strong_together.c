@@ -18,7 +18,7 @@ static bool together_put(struct node *node, struct node_task *round, struct node
         node_round_retry(node, round, STATUS_OVERLOAD);
         return false;
     }
-    node_log_put(node, log, &write, 1);
+    node_log_put(node, log, &write);
     list_each (struct node_task, task, &round->round.batch, in_load)
         task->coord.is_sent = true;
     return true;
@@ -42,7 +42,7 @@ void node_together_attempt(struct node *node, struct node_task *round)
             node_round_retry(node, round, status);
         return;
     }
-    if (!node_log_get(node, log, round->hash_prefix, round->op.key, &row)) {
+    if (!node_log_get(node, log, round->op.key, &row)) {
         node_log_await_row(node, log, round);
         return;
     }

@@ -1,9 +1,8 @@
-/* node_strong_copy.c: the private copies of keys on which a direct request runs, and how the
- * changed ones become rows of the log. */
+/* node_strong_copy.c: the working copies of keys on which a direct request runs. A collection is
+ * not copied. It is changed in place, and rolled back unless the request commits. */
 #include "node_strong_direct.h"
 #include "quota/node_quota.h"
 
-#define READ_SIZE_MAX (16u << 20)   /* bytes of the rows of one request */
 #define WRITE_SIZE_MAX (128u << 20) /* bytes of all intermediate values */
 #define VOID_RUNS_MAX 6u /* they may take an expensive branch, and find only one row each */
 
@@ -40,35 +39,38 @@ static void direct_note_events(struct direct *direct, const struct direct_key *k
     direct->events.size += out.size;
 }
 
-/* Decodes a key's row, and deletes its value if that has expired. */
+/* Copies a key's value, and deletes it if it has expired. */
 static void direct_open(struct direct *direct, struct direct_key *key)
 {
     struct node *node = direct->node;
-    struct crdt_object *object = &node->object_b;
-    SCRATCH struct crdt_order order;
+    const struct log_key *current = key->key;
+    const struct crdt_value *value = &current->now.value;
 
-    if (crdt_object_decode(key->row, object) != STATUS_OK)
-        crdt_object_clear(object);
-    if (crdt_order_is_locked(object) || crdt_order_is_before(object)) {
+    key->hash_prefix = current->hash_prefix;
+    if (current->needs_round) {
         direct->blocked = key;
         return;
     }
-    crdt_order_open(object, &order);
     key->is_loaded = true;
-    key->version = order.version;
-    key->now = (struct direct_value){object->values[0], object->value_count > 0, false};
-    direct->time = direct->time > order.time ? direct->time : order.time;
-    direct->time = direct->time > order.closed ? direct->time : order.closed;
-    if (!crdt_object_is_dead(object, 0) && crdt_object_is_dead(object, node_wall_ms(node))) {
+    key->now = (struct direct_value){*value, current->now.exists, false};
+    direct->time = direct->time > current->now.time ? direct->time : current->now.time;
+    direct->time = direct->time > current->closed ? direct->time : current->closed;
+    if (value->kind != CRDT_TOMBSTONE && value->expires != 0 &&
+        value->expires <= node_wall_ms(node)) {
         node_direct_select(direct, key);
         key->now.value = (struct crdt_value){
             .kind = CRDT_TOMBSTONE,
             .actor = CRDT_SHOWN_ACTOR,
-            .stamp = node_together_version(node, direct->log, direct->step, order.version),
-            .expires = key->now.value.expires};
+            .stamp = node_together_version(node, direct->log, direct->step, current->version),
+            .expires = value->expires};
         key->now.is_changed = key->has_expired = true;
     }
     key->first = key->now;
+}
+
+static struct value_open **direct_open_value(struct direct_key *key)
+{
+    return key->key ? &key->key->now.open : &key->open;
 }
 
 /* Returns the copy of a key, or NULL after setting direct->status. If the key was not announced and
@@ -82,22 +84,19 @@ static struct direct_key *direct_key(struct direct *direct, struct slice name, b
 
     if (!key && (!store_name_is_sound(name) || store_name_is_element(name))) {
         status = STATUS_BAD;
-    } else if (!key && direct->read_size > READ_SIZE_MAX) {
-        status = STATUS_UNSUPPORTED;
     } else if (!key) {
         key = effects_alloc(node->fx, sizeof(*key));
         key->name = effects_copy(node->fx, name);
-        key->hash_prefix = node_key_prefix(node, direct->task->op.ns, name);
         if (map_put(&direct->keys, name, key) != STATUS_OK) {
             status = STATUS_UNSUPPORTED;
-        } else if (node_log_get(node, direct->log, key->hash_prefix, name, &key->row)) {
+        } else if ((key->key = node_log_open(node, direct->log, name))) {
             direct_open(direct, key);
         } else {
+            key->hash_prefix = node_key_prefix(node, direct->task->op.ns, name);
             direct->is_missing = true;
             key->is_loaded = !is_announced && direct->task->retry.waits < VOID_RUNS_MAX;
             direct->is_void |= key->is_loaded;
         }
-        direct->read_size += key->row.size;
     }
     if (key && key->is_loaded && status == STATUS_COLD)
         return key;
@@ -130,7 +129,9 @@ enum status node_direct_apply(void *context, struct slice name, struct slice ste
     struct crdt_object *object = &node->object_b;
     struct strong_answers answers = {.bytes = *out};
     struct node_task *step = direct->step, *round;
+    const void *savepoint;
     enum status status;
+    uint64_t floor;
 
     if (!key)
         return direct->status;
@@ -143,21 +144,26 @@ enum status node_direct_apply(void *context, struct slice name, struct slice ste
         if (direct->task->op.kv.update == UPDATE_PROGRAM)
             step->op.kv.body = screened;
     }
-    step->coord.next.stamp = node_together_version(node, direct->log, step,
-                                                   key->version > crdt_object_stamp_max(object)
-                                                       ? key->version
-                                                       : crdt_object_stamp_max(object));
+    floor = key->key && key->key->version > key->now.value.stamp ? key->key->version
+                                                                 : key->now.value.stamp;
+    step->coord.next.stamp = node_together_version(node, direct->log, step, floor);
+    answers.open = direct_open_value(key);
+    savepoint = node->value_type->savepoint(*answers.open);
     status = node_strong_run_steps(node, step, direct->round, object, &answers);
     *out = answers.bytes;
     key->chunks = direct->round->round.chunks;
     if (status == STATUS_OK) {
-        if (key->mark != direct->mark)
+        if (key->mark != direct->mark) {
             key->marked = key->now;
+            key->savepoint = savepoint;
+        }
         key->mark = direct->mark;
         key->now = (struct direct_value){object->values[0], true, true};
         direct_keep(node, steps, &key->now.value.body);
         direct_keep(node, steps, &key->now.value.meta);
         direct->write_size += key->now.value.body.size;
+    } else {
+        node->value_type->rollback(*answers.open, savepoint);
     }
     if (step->events.packed && (status == STATUS_OK || status == STATUS_NOT_MODIFIED))
         direct_note_events(direct, key, blob_slice(step->events.packed));
@@ -188,71 +194,38 @@ void node_direct_undo(void *context)
     while ((at = map_next(&direct->keys, at, NULL, &value))) {
         struct direct_key *key = value;
 
-        if (key->mark == direct->mark)
-            key->now = key->marked;
+        if (key->mark != direct->mark)
+            continue;
+        key->now = key->marked;
+        direct->node->value_type->rollback(*direct_open_value(key), key->savepoint);
     }
     direct->events.size = direct->marked_events;
 }
 
 /* --- committing */
 
-/* Builds the next row of a changed key. Returns OK, or why the change is refused. */
-static enum status direct_close(struct direct *direct, struct direct_key *key, uint64_t time,
-                                struct log_write *write)
+/* Returns OK, or why the change of a key is refused. */
+static enum status direct_admit(struct direct *direct, const struct direct_key *key)
 {
     struct node *node = direct->node;
     struct crdt_object *before = &node->object_a, *object = &node->object_b;
-    struct node_task *step = direct->step;
-    SCRATCH uint8_t meta[META_SIZE_MAX];
-    SCRATCH struct crdt_order order;
-    enum status status;
 
-    node_direct_select(direct, key);
     node_direct_object(&key->first, before);
     node_direct_object(&key->now, object);
-    step->old.size = key->first.exists ? (uint32_t)crdt_object_size(before) : 0;
-    step->coord.adds_data = false;
-    status = node_strong_admits(node, step, before, object);
-    if (status != STATUS_OK)
-        return status;
-    if (crdt_object_decode(key->row, before) != STATUS_OK)
-        crdt_object_clear(before);
-    crdt_order_open(before, &order);
-    node_chunks_compare(node, direct->round, before, object);
-    if (order.version <= 1 && node_strong_collected(node, step) > order.forgotten)
-        order.forgotten = node_strong_collected(node, step);
-    order.previous = time != 0 && order.revision > 1 ? (struct dot){order.revision, order.time}
-                                                     : (struct dot){0};
-    order.revision = key->now.value.stamp;
-    order.time = time;
-    order.closed = 0;
-    node_order_date(node, &order);
-    crdt_order_close(object, &order, order.revision, meta);
-    *write = (struct log_write){.key = key->name,
-                                .before = key->row,
-                                .row = node_object_blob(object),
-                                .writer = direct->task->op.writer,
-                                .adds_data = step->coord.adds_data};
-    effects_hold_blob(node->fx, write->row);
-    direct->round->may_use_reserve = !write->adds_data;
-    status =
-        node_chunks_detach(node, direct->round, &write->chunks) ? STATUS_OK : STATUS_UNSUPPORTED;
-    key->chunks = direct->round->round.chunks;
-    return status;
+    direct->step->old.size = key->first.exists ? (uint32_t)crdt_object_size(before) : 0;
+    return node_strong_admits(node, direct->step, before, object);
 }
 
-enum status node_direct_commit(struct direct *direct, uint32_t *count)
+enum status node_direct_prepare(struct direct *direct, struct log_commit *commit)
 {
     struct node *node = direct->node;
     struct slice ns = direct->task->op.ns;
-    struct log_write *writes = effects_alloc(node->fx, direct->keys.count * sizeof(*writes));
-    uint64_t time =
-        node_history_is_on(node, ns) ? node_history_next_time(node, ns, direct->time) : 0;
+    struct log_update *updates = effects_alloc(node->fx, direct->keys.count * sizeof(*updates));
     const struct map_entry *at = NULL;
     enum status status = STATUS_OK;
-    size_t size = 0;
     void *value;
 
+    direct->step->coord.adds_data = false;
     while (status == STATUS_OK && (at = map_next(&direct->keys, at, NULL, &value))) {
         struct direct_key *key = value;
 
@@ -260,19 +233,39 @@ enum status node_direct_commit(struct direct *direct, uint32_t *count)
         node_evict_note_use(node, &direct->step->op);
         if (!key->now.is_changed)
             continue;
-        status = direct_close(direct, key, time, &writes[*count]);
-        size += node_log_write_size(&writes[(*count)++], node_history_is_on(node, ns));
-        if (status == STATUS_OK && size > LOG_CHANGES_SIZE_MAX)
-            status = STATUS_UNSUPPORTED;
+        status = direct_admit(direct, key);
+        updates[commit->count++] = (struct log_update){key->key, &key->now.value};
     }
-    for (; status != STATUS_OK && *count > 0; (*count)--)
-        if (writes[*count - 1].chunks) {
-            node_chunks_free(writes[*count - 1].chunks);
-            node_task_end(node, writes[*count - 1].chunks);
-        }
-    if (*count > 0)
-        node_log_put(node, direct->log, writes, *count);
+    commit->updates = updates;
+    commit->adds_data = direct->step->coord.adds_data;
+    if (commit->count > 0 && node_history_is_on(node, ns))
+        commit->time = node_history_next_time(node, ns, direct->time);
     return status;
+}
+
+void node_direct_release(struct direct *direct)
+{
+    void *value;
+
+    for (const struct map_entry *at = NULL; (at = map_next(&direct->keys, at, NULL, &value));)
+        if (((struct direct_key *)value)->key)
+            node_log_release(direct->node, ((struct direct_key *)value)->key);
+}
+
+void node_direct_close(struct direct *direct)
+{
+    const struct map_entry *at = NULL;
+    void *value;
+
+    while ((at = map_next(&direct->keys, at, NULL, &value))) {
+        struct direct_key *key = value;
+
+        node_direct_select(direct, key);
+        node_chunks_free(direct->round);
+        direct->node->value_type->close(key->open);
+    }
+    map_close(&direct->keys);
+    buffer_close(&direct->events);
 }
 
 static uint64_t direct_revision(const struct direct_value *value)

@@ -1,9 +1,8 @@
 /* node_strong_direct.c: runs a program, a transaction or a barrier at the sequencer of a `together`
  * namespace (docs/internals/log.md#requests).
  *
- * The request runs within one step, on private copies of its keys. If it finishes, the changed
- * copies join one entry of the log. If a key is not available, the copies are discarded, and the
- * request runs again from its start. */
+ * The request runs within one step. If it finishes, its changes join one entry of the log. If a key
+ * is not available, they are rolled back, and the request runs again from its start. */
 #include "node_strong_direct.h"
 
 #define RUNS_MAX 100u     /* then the request is declined */
@@ -129,6 +128,7 @@ static void direct_wake(struct direct *direct)
         node_direct_select(direct, key);
         if (!key->now.is_changed || !(round = node_strong_round(node, direct->step)))
             continue;
+        key->now.value = key->key->now.value; /* the commit may have moved its bytes */
         node_direct_object(&key->now, &node->object_b);
         node_strong_unpark(round);
         node_queue_applied(node, round, &node->object_b, true);
@@ -180,6 +180,41 @@ static enum status direct_execute(struct direct *direct, struct buffer *reply)
     return direct->is_void ? STATUS_COLD : direct->status == STATUS_OK ? status : direct->status;
 }
 
+/* Commits the changes and the reply of a request that has run with this status. Returns its
+ * verdict, and sets `has_changed`. */
+static enum status direct_commit(struct direct *direct, enum status status, struct buffer *reply,
+                                 bool *has_changed)
+{
+    struct node *node = direct->node;
+    struct node_task *task = direct->task;
+    struct log_commit commit = {.writer = task->op.writer, .id = task->op.kv.once};
+    bool keeps_changes = status == STATUS_OK;
+
+    status = keeps_changes                   ? node_direct_prepare(direct, &commit)
+             : status == STATUS_NOT_MODIFIED ? STATUS_OK
+                                             : status;
+    if (status == STATUS_OK && keeps_changes && task->op.kv.update == UPDATE_PROGRAM &&
+        node->value_type->wants_used(task->op.kv.body))
+        node_direct_put_used(direct, reply);
+    commit.reply.bytes = buffer_slice(reply);
+    if (status == STATUS_OK && commit.count > 0 &&
+        !(*has_changed = node_log_commit(node, direct->log, &commit)))
+        status = STATUS_UNSUPPORTED;
+    if (status == STATUS_OK)
+        node_task_answer(task, commit.reply.bytes, 1);
+    if (status == STATUS_OK && keeps_changes && node_notify_classes(node, task->op.ns))
+        node_direct_keep_events(direct);
+    /* Even a refusal is kept if a duplicate could succeed later. */
+    if (!*has_changed && node_strong_may_be_duplicated(task)) {
+        commit = (struct log_commit){
+            .id = commit.id,
+            .reply = {status, status == STATUS_OK ? commit.reply.bytes : SLICE_NONE}};
+        task->coord.is_sent = node_log_commit(node, direct->log, &commit);
+    }
+    task->coord.is_sent |= *has_changed;
+    return status;
+}
+
 static void direct_run(struct node *node, struct node_log *log, struct node_task *task)
 {
     struct op op = {.kind = OP_UPDATE,
@@ -191,48 +226,25 @@ static void direct_run(struct node *node, struct node_log *log, struct node_task
     struct direct direct = {
         .node = node, .log = log, .task = task, .step = &step, .round = &round, .mark = 1};
     buffer_auto reply = {.max = ANSWERS_SIZE_MAX};
-    const struct map_entry *at = NULL;
-    struct log_reply kept = {0};
-    uint32_t count = 0;
-    void *value;
+    bool has_changed = false;
+    enum status status;
 
     step.coord.next.actor = CRDT_SHOWN_ACTOR;
     map_init(&direct.keys, TXN_SCRIPT_PARTS_MAX, node->founding.hash_seed);
     buffer_init(&direct.events, VALUE_SIZE_MAX);
-    kept.status = direct_execute(&direct, &reply);
-    if (direct.has_asked && kept.status != STATUS_COLD)
+    status = direct_execute(&direct, &reply);
+    if (direct.has_asked && status != STATUS_COLD)
         node_query_forget(node, task);
-    if (kept.status == STATUS_NOT_MODIFIED) {
-        kept = (struct log_reply){.status = STATUS_OK, .bytes = buffer_slice(&reply)};
-        node_task_answer(task, kept.bytes, 1);
-    } else if (kept.status == STATUS_OK &&
-               (kept.status = node_direct_commit(&direct, &count)) == STATUS_OK) {
-        if (task->op.kv.update == UPDATE_PROGRAM && node->value_type->wants_used(task->op.kv.body))
-            node_direct_put_used(&direct, &reply);
-        kept.bytes = buffer_slice(&reply);
-        node_task_answer(task, kept.bytes, 1);
-        if (node_notify_classes(node, op.ns))
-            node_direct_keep_events(&direct);
-    }
-    if (kept.status == STATUS_COLD) {
+    if (status != STATUS_COLD)
+        task->coord.verdict = direct_commit(&direct, status, &reply, &has_changed);
+    node_direct_release(&direct); /* the following may run other requests on its keys */
+    if (status == STATUS_COLD)
         direct_await(&direct);
-    } else {
-        /* Even a refusal is kept if a duplicate could succeed later. */
-        if (count > 0 || node_strong_may_be_duplicated(task)) {
-            node_log_keep_reply(node, log, op.kv.once, &kept);
-            task->coord.is_sent = true;
-        }
-        task->coord.verdict = kept.status;
+    else
         node_log_await_commit(node, log, task);
-        if (count > 0)
-            direct_wake(&direct);
-    }
-    while ((at = map_next(&direct.keys, at, NULL, &value))) {
-        node_direct_select(&direct, value);
-        node_chunks_free(&round);
-    }
-    map_close(&direct.keys);
-    buffer_close(&direct.events);
+    if (has_changed)
+        direct_wake(&direct);
+    node_direct_close(&direct);
 }
 
 void node_direct_begin(struct node *node, struct node_task *task)

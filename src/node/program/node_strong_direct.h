@@ -14,11 +14,13 @@ struct direct_value {
 };
 
 struct direct_key {
-    struct slice name, row;
+    struct slice name;
+    struct log_key *key; /* NULL: its row is being loaded */
     uint64_t hash_prefix;
-    uint64_t version; /* of `row`; above its revision if it comes from a `spread` namespace */
     struct direct_value first, marked, now;
-    uint32_t mark; /* to which `marked` belongs */
+    uint32_t mark;           /* to which `marked` and `savepoint` belong */
+    const void *savepoint;   /* of the open value */
+    struct value_open *open; /* owned; it stands for that of a key that is taken for absent */
     struct round_chunks *chunks;
     bool is_loaded, has_expired;
 };
@@ -38,7 +40,7 @@ struct direct {
     uint32_t mark;
     struct buffer events; /* n x (key size u16 | key | revision u64 | size u32 | events) */
     size_t marked_events;
-    size_t read_size, write_size;
+    size_t write_size;
     uint64_t time; /* the changes must be dated after this */
 };
 
@@ -52,9 +54,13 @@ enum status node_direct_apply(void *context, struct slice name, struct slice ste
                               struct buffer *out);
 void node_direct_mark(void *context);
 void node_direct_undo(void *context);
-/* Adds all changes to the log, or none. Sets `count` to their number. */
-enum status node_direct_commit(struct direct *direct, uint32_t *count);
-/* Appends the revisions of each key to the reply of a program, after the commit. */
+/* Checks the changes against the quota and the disks, and prepares their commit. */
+enum status node_direct_prepare(struct direct *direct, struct log_commit *commit);
+/* Rolls back the changes that were not committed. */
+void node_direct_release(struct direct *direct);
+/* Frees the copies. */
+void node_direct_close(struct direct *direct);
+/* Appends the revisions of each key to the reply of a program that has finished. */
 void node_direct_put_used(const struct direct *direct, struct buffer *reply);
 /* Keeps the keyspace events with the task until the commit. Expiries come first. */
 void node_direct_keep_events(struct direct *direct);

@@ -101,6 +101,10 @@ struct version {
     bool is_erased;      /* only the fields above are left */
     bool is_purged;
     struct slice object; /* encoded; empty if the key did not exist */
+    struct slice run;    /* the later versions that the row has as changes (log/node_log_run.c) */
+    /* Of a version from such a run: the token of its write, and in a list, the size of the body
+     * that `object` omits. */
+    uint32_t writer, size;
 };
 
 /* What a replica knows of a retained row that it is about to write. */

@@ -166,7 +166,7 @@ bool node_op_needs_log(const struct node *node, const struct op *op)
 
 bool node_op_is_of_log(const struct op *op)
 {
-    return slice_equal(op->ns, slice_text(LOG_NAMESPACE));
+    return slice_equal(op->ns, slice_text(LOG_NAMESPACE)) && !store_name_is_element(op->key);
 }
 
 bool node_op_needs_all(const struct op *op)

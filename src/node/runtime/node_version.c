@@ -11,13 +11,18 @@
  * the same name and contents, so their rows merge like any others. `writer` identifies the token of
  * the write that replaced the version, and the actor also holds a hash of that write's revision,
  * because two proposals can have the same time. An object above VALUE_SIZE_MAX continues in a
- * second value. An ordinary write of the row erases the version, and a delete purges it. */
+ * second value. An ordinary write of the row erases the version, and a delete purges it.
+ *
+ * A sequencer's row may have a run of later versions as a last value (log/node_log_run.c). Its name
+ * has ~size of the run in place of the hash, so the longest of several attempts sorts first. */
 #include "node_core_impl.h"
 
 #define VERSION_ACTOR (UINT64_C(1) << 48)
 #define VERSION_REST (UINT64_C(1) << 32) /* in the actor of the second value */
 #define VERSION_TAG_SHIFT 33             /* of the revision's hash, which has 15 bits */
 #define VERSION_FIELDS_SIZE 40u          /* of a name, from its time on */
+/* The actor of a run. No revision has so high a hash. */
+#define VERSION_RUN (VERSION_ACTOR | UINT64_C(0x7FFF) << VERSION_TAG_SHIFT)
 
 static uint64_t version_tag(uint64_t revision)
 {
@@ -45,7 +50,9 @@ struct slice node_version_name(struct slice head, const struct version *version,
     write_u64(&out, version->revision);
     write_u64(&out, version->previous.actor);
     write_u64(&out, version->revision ? version->previous.stamp : version->sequence);
-    write_u64(&out, hash_xxh64(0, version->object.data, version->object.size));
+    write_u64(&out, version->run.size > 0
+                        ? ~(uint64_t)version->run.size
+                        : hash_xxh64(0, version->object.data, version->object.size));
     return writer_done(&out);
 }
 
@@ -113,6 +120,18 @@ bool node_version_of(struct node *node, struct slice head, struct version *versi
     return true;
 }
 
+static void version_add_value(struct crdt_object *row, uint64_t actor, uint64_t until,
+                              struct slice body)
+{
+    row->values[row->value_count] = (struct crdt_value){.actor = actor,
+                                                        .stamp = until,
+                                                        .kind = CRDT_VALUE,
+                                                        .body_size = (uint32_t)body.size,
+                                                        .body = body};
+    row->entries[row->entry_count++] = (struct crdt_entry){
+        .actor = actor, .seen = until, .value_first = row->value_count++, .value_count = 1};
+}
+
 struct slice node_version_wrap(struct node *node, const struct version *version, uint32_t writer,
                                uint64_t revision, struct crdt_object *row)
 {
@@ -121,19 +140,14 @@ struct slice node_version_wrap(struct node *node, const struct version *version,
 
     crdt_object_clear(row);
     do {
-        uint16_t at = row->value_count++;
         size_t size = reader_left(&in) < VALUE_SIZE_MAX ? reader_left(&in) : VALUE_SIZE_MAX;
-        uint64_t actor = VERSION_ACTOR | at * VERSION_REST | writer |
+        uint64_t actor = VERSION_ACTOR | row->value_count * VERSION_REST | writer |
                          (writer ? version_tag(revision) << VERSION_TAG_SHIFT : 0);
 
-        row->values[at] = (struct crdt_value){.actor = actor,
-                                              .stamp = version->until,
-                                              .kind = CRDT_VALUE,
-                                              .body_size = (uint32_t)size,
-                                              .body = read_slice(&in, size)};
-        row->entries[row->entry_count++] = (struct crdt_entry){
-            .actor = actor, .seen = version->until, .value_first = at, .value_count = 1};
+        version_add_value(row, actor, version->until, read_slice(&in, size));
     } while (reader_left(&in) > 0);
+    if (version->run.size > 0)
+        version_add_value(row, VERSION_RUN, version->until, version->run);
     if (crdt_object_size(row) > OBJECT_SIZE_MAX)
         return SLICE_NONE;
     out = effects_writer(node->fx, crdt_object_size(row));
@@ -179,7 +193,9 @@ bool node_version_open(struct node *node, const struct result_item *item, struct
     if (version->is_erased)
         return true;
     for (uint16_t i = 0; i < row->value_count; i++)
-        *(row->values[i].actor & VERSION_REST ? &rest : &version->object) = row->values[i].body;
+        *(row->values[i].actor == VERSION_RUN   ? &version->run
+          : row->values[i].actor & VERSION_REST ? &rest
+                                                : &version->object) = row->values[i].body;
     if (rest.size > 0) {
         struct writer out = effects_writer(node->fx, version->object.size + rest.size);
 

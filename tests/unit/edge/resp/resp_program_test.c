@@ -197,6 +197,7 @@ TEST(test_a_long_reply_ends_a_program_before_its_next_write)
     struct owner *owner = owner_open_together();
 
     owner_says(owner, "SETRANGE k 40000 x", ":40001\r\n");
+    owner->programs = 0;
     assert_true(redis_ask_all(&owner->client, "GET k;STRLEN k;INCR n;INCR n"));
     assert_true(owner_answer(owner));
     assert_int_equal(owner_object(owner, slice_text("n"))->value_count, 0);
@@ -418,6 +419,7 @@ TEST(test_the_errors_of_scripts_are_counted_once)
     struct owner *owner = owner_open_together();
 
     owner_says(owner, "SET k v", "+OK\r\n");
+    owner->programs = 0;
     (void)owner_ask_all(owner, "EVAL redis.call('lpop','k') 0;EVAL redis.call('lpop','k') 0;"
                                "LPOP k");
     assert_int_equal(owner->programs, 1);

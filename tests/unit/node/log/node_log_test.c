@@ -32,7 +32,7 @@ TEST(test_a_change_replaces_a_moved_row_whose_version_is_above_its_revision)
     uint64_t version;
 
     log_increment(log.net, 0, 1);
-    net_run(log.net, 200);
+    net_run(log.net, 500);
     version = strong_version(log.net, 0) + crdt_stamp_of(60000);
     for (unsigned i = 0; i < 3; i++) {
         struct store store = store_memory_ports(log.net->peers[i].memory);
@@ -58,7 +58,7 @@ TEST(test_a_change_replaces_a_moved_row_whose_version_is_above_its_revision)
         net_boot(log.net, i);
     net_run(log.net, 5000);
     log_increment(log.net, 0, 1);
-    net_run(log.net, 200);
+    net_run(log.net, 500);
     assert_true(strong_version(log.net, 0) > version);
     net_delete(log.net);
 }
@@ -222,7 +222,7 @@ static struct log_net run_cold_script(const char *text, instant *took)
     struct slice name = slice_text(sha);
 
     log_increment(log.net, 0, 60);
-    net_run(log.net, 3000);
+    net_run(log.net, 15000); /* until the sequencer has closed the keys */
     log.net->peers[log.owners[0]].is_cold = true;
     node_set_cache_limit(log.net->peers[log.owners[0]].node, 0);
     node_cache_clear(log.net->peers[log.owners[0]].node);
@@ -277,14 +277,14 @@ TEST(test_the_slowest_owner_gets_tails_later_unless_it_is_needed)
 
     log_increment(log.net, log.owners[0], 0);
     log_increment(log.net, log.owners[0], 0);
-    net_run(log.net, 200);
+    net_run(log.net, 500);
     sequencer = node_log_find(log.net->peers[log.owners[0]].node, slice_text(LOCKS));
     fast = sequencer->fast[0] == log.net->peers[log.owners[1]].node->self ? 1 : 2;
     slow = 3 - fast;
     before = tail_messages(log, slow);
     log_increment(log.net, log.owners[0], 0);
     assert_int_equal(tail_messages(log, slow), before);
-    net_run(log.net, 200);
+    net_run(log.net, 500);
     assert_true(log_stores(log.net, log.owners[slow], "3"));
     log.net->peers[log.owners[fast]].is_held = true;
     began = log.net->now;

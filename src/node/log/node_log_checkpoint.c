@@ -1,0 +1,233 @@
+/* node_log_checkpoint.c: decides when the row of a dirty key is written, and writes it
+ * (docs/internals/log.md#checkpoints). The longer a key waits, the more changes share its row. */
+#include "node_log_impl.h"
+#include "events/node_channel.h"
+#include "events/node_watch.h"
+#include "quota/node_quota.h"
+
+/* Bytes of a key's changes, and of its row without new chunks. A row and a run then always fit. */
+#define KEY_SIZE_LIMIT (3u << 20)
+#define DIRTY_MAX 16384u    /* keys; a barrier waits for them all */
+#define ROWS_PER_ENTRY 256u /* more than it has changed keys */
+#define ROWS_PER_BARRIER 1024u
+#define CHEAP_SIZE 1024u        /* bytes by which a cheap row may exceed twice its changes */
+#define ROW_QUOTA_SIZE 256u     /* bytes that a row may take apart from its changes */
+#define IDLE_US INSTANT_MS(200) /* without any change, after which cheap rows are written */
+#define CHEAP_AGE_US INSTANT_S(10)
+#define UNCHANGED_US INSTANT_S(5) /* after which any row is written */
+#define AGE_US INSTANT_S(600)
+#define SCAN_US INSTANT_S(1)
+#define RETRY_US INSTANT_MS(20)
+#define REDO_SLACK 64u /* pages by which checkpoints may lag behind the redo log's limits */
+
+/* --- one key */
+
+/* Encodes the row of a dirty key. */
+static struct blob *checkpoint_encode(struct node *node, struct log_row *row,
+                                      struct chunk_store *chunks, uint64_t version)
+{
+    uint32_t partition = place_partition(node->place, row->key.hash_prefix);
+    uint64_t collected = sync_ballot(node->sync, partition)->stamp;
+    SCRATCH struct crdt_object object;
+    SCRATCH struct crdt_order order;
+
+    if (crdt_object_decode(blob_slice(row->value), &object) != STATUS_OK)
+        crdt_object_clear(&object);
+    crdt_order_open(&object, &order);
+    if (order.version <= 1 && collected > order.forgotten)
+        order.forgotten = collected;
+    order.previous = row->last.previous;
+    order.revision = row->key.now.value.stamp;
+    order.time = row->key.now.time;
+    node_order_date(node, &order);
+    return node_log_value_row(&row->key.now, node_log_value_body(node, &row->key.now, chunks),
+                              &order, version);
+}
+
+struct blob *node_log_current_row(struct node *node, struct log_row *row)
+{
+    if (!row->current) {
+        row->current = checkpoint_encode(node, row, NULL, row->key.version);
+        node_log_row_charge(node, row);
+    }
+    return row->current;
+}
+
+/* Returns a task with the chunks that a new row has created and replaced, or NULL. */
+static struct node_task *checkpoint_detach(struct node *node, struct node_task *round,
+                                           struct slice before, struct slice row)
+{
+    SCRATCH struct crdt_object old, new;
+    struct node_task *holder = NULL;
+
+    if (crdt_object_decode(before, &old) != STATUS_OK)
+        crdt_object_clear(&old);
+    if (crdt_object_decode(row, &new) != STATUS_OK)
+        ensure_unreachable();
+    node_chunks_compare(node, round, &old, &new);
+    if (!node_chunks_detach(node, round, &holder)) /* there are no new ones */
+        node_orphans_possible(node, round->hash_prefix);
+    node_chunks_free(round);
+    return holder;
+}
+
+bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row *row,
+                         bool is_replaced)
+{
+    struct node_task round = {.kind = TASK_ROUND,
+                              .op = {.ns = log->ns, .key = log_row_name(row)},
+                              .hash_prefix = row->key.hash_prefix,
+                              .may_use_reserve = true};
+    bool has_run = row->last.start >= row->last.first_end;
+    struct log_write write = {.key = round.op.key,
+                              .before = blob_slice(row->value),
+                              .writer = has_run ? 0 : row->last.writer};
+
+    if (!is_replaced && pool_used(&node->tasks) >= node->tasks.capacity / 16 * 15)
+        return false;
+    if (has_run)
+        node_log_run_put(node, log, row);
+    /* Garbage collection takes the version of a row for its place in the log. */
+    write.row = is_replaced ? blob_take(node_log_current_row(node, row))
+                            : checkpoint_encode(node, row, node_chunks_store(node, &round),
+                                                node_log_version(node, log, row->key.version));
+    write.chunks = checkpoint_detach(node, &round, write.before, blob_slice(write.row));
+    effects_hold_blob(node->fx, blob_take(row->value));
+    node_log_entry_put(node, log, &write, row->key.now.time != 0);
+    if (row->logged > 0)
+        node_log_redo_put(log, &(struct log_record){RECORD_CHECKPOINT, write.key, SLICE_NONE});
+    node_log_key_clean(node, log, row);
+    row->key.version = is_replaced ? row->key.version : log->version;
+    row->key.closed = 0;
+    blob_drop(&write.row);
+    node_log_row_charge(node, row);
+    metric_add(&node->metrics, METRIC_LOG_CHECKPOINTS, 1);
+    return true;
+}
+
+/* S3 erases single versions, so each version in a bucket needs a row of its own. */
+bool node_log_is_overdue(const struct node *node, const struct node_log *log,
+                         const struct log_row *row)
+{
+    const struct log_value *now = &row->key.now;
+
+    return node_bucket_mark(node, log->ns) == BUCKET_YES || row->changes.size > KEY_SIZE_LIMIT ||
+           now->value.body.size > KEY_SIZE_LIMIT ||
+           node->value_type->encoded_size(now->open) > KEY_SIZE_LIMIT;
+}
+
+/* --- which keys are due */
+
+/* Watches, expiry events, quotas, the count of keys and reads of one replica all follow the stored
+ * rows. */
+static bool checkpoint_may_wait(struct node *node, const struct node_log *log)
+{
+    const struct log_redo *redo = &log->redo;
+    struct space_settings settings;
+
+    node_space_settings(node, log->ns, &settings);
+    return log->keys != LOG_KEYS_UNKNOWN && settings.consistency != CONSISTENCY_ONE &&
+           !node_watch_has_namespace(node, log->ns) &&
+           !(node_notify_classes(node, log->ns) & NOTIFY_EXPIRED) &&
+           node_quota_has_space(node, log->ns,
+                                4 * (redo->dirty_size + redo->dirty_count * ROW_QUOTA_SIZE));
+}
+
+/* Returns whether a key has waited long enough. A row that is much larger than its changes waits
+ * longer, because history retains the one that it replaces. */
+static bool checkpoint_is_old(const struct node *node, const struct log_row *row, bool is_idle)
+{
+    const struct crdt_value *value = &row->key.now.value;
+    uint64_t weight = value->kind == node->value_type->kind ? node->value_type->weight(value->body)
+                                                            : value->body.size;
+    bool is_cheap = weight <= CHEAP_SIZE + 2 * row->changes.size;
+
+    return (is_cheap && (is_idle || node->now >= row->dirty_at + CHEAP_AGE_US)) ||
+           node->now >= row->changed_at + UNCHANGED_US || node->now >= row->dirty_at + AGE_US;
+}
+
+/* Returns whether the open entry is the next to be proposed, and has capacity for more rows. */
+static bool checkpoint_has_capacity(const struct node_log *log)
+{
+    const struct log_entry *entry = log_entry_at(&log->queue, log->queue.next);
+
+    return !entry || (!entry->recent && entry->size < LOG_ENTRY_SIZE / 2);
+}
+
+/* Returns false if keys are left for the next entry. */
+static bool checkpoint_keys(struct node *node, struct node_log *log, bool scans, bool is_idle)
+{
+    struct log_redo *redo = &log->redo;
+    bool has_barriers = !list_is_empty(&log->barriers);
+    uint32_t left = redo->unlogged_count + (has_barriers ? ROWS_PER_BARRIER : ROWS_PER_ENTRY);
+    uint64_t until = !checkpoint_may_wait(node, log) ? UINT64_MAX
+                     : has_barriers                  ? log->barrier_page
+                                                     : redo->excess_page;
+    size_t freed = 0, excess = list_is_empty(&log->cached) ? node_log_memory_excess(node) : 0;
+    bool has_capacity = true;
+
+    list_each_safe (struct log_row, row, &redo->dirty, in_dirty) {
+        bool is_pressed =
+            row->first_page < until || redo->dirty_count > DIRTY_MAX || freed < excess;
+
+        if (!is_pressed && !scans)
+            break;
+        if (!is_pressed && !checkpoint_is_old(node, row, is_idle))
+            continue;
+        /* A redo log that has fallen behind makes the requests wait instead. */
+        if ((left == 0 || !has_capacity) && redo->dirty_count <= DIRTY_MAX &&
+            row->first_page + REDO_SLACK >= redo->excess_page)
+            return false;
+        freed += row->charged;
+        if (!node_log_checkpoint(node, log, row, false))
+            return false;
+        if (excess > 0)
+            node_log_key_close(node, log, row);
+        node_log_row_charge(node, row);
+        left -= left > 0;
+        has_capacity = checkpoint_has_capacity(log);
+    }
+    return true;
+}
+
+/* Passes the barriers whose changes are all in rows to the open entry. */
+static void checkpoint_release(struct node *node, struct node_log *log)
+{
+    list_each_safe (struct node_task, task, &log->barriers, in_load) {
+        if (task->coord.next.stamp > node_log_redo_needed(log))
+            break;
+        if (task->coord.next.actor > log->saved_time)
+            log->saved_time = task->coord.next.actor;
+        list_remove(&task->in_load);
+        list_push_back(&node_log_entry_open(node, log, 0)->barriers, &task->in_load);
+    }
+}
+
+void node_log_checkpoint_due(struct node *node, struct node_log *log)
+{
+    const struct log_redo *redo = &log->redo;
+    struct log_entry *entry = log_entry_at(&log->queue, log->queue.next);
+    bool is_idle = node->now >= log->changed_at + IDLE_US;
+    bool scans = node->now >= log->scan_at || (is_idle && !log->is_idle_scanned);
+    bool is_done;
+
+    if (entry && entry->has_checkpoints) /* it is waiting for its chunks */
+        return;
+    is_done = checkpoint_keys(node, log, scans, is_idle);
+    checkpoint_release(node, log);
+    if (scans && is_done) {
+        log->scan_at = node->now + SCAN_US;
+        log->is_idle_scanned = is_idle;
+        node_log_replies_trim(node, log);
+    }
+    if (list_is_empty(&log->queue) && node_log_redo_has_garbage(log))
+        (void)node_log_entry_open(node, log, 0);
+    if ((entry = log_entry_at(&log->queue, log->queue.next)))
+        entry->has_checkpoints = true;
+    if (!is_done)
+        log->checkpoint_at = node->now + RETRY_US;
+    else if (redo->dirty_count > 0 && !log->is_idle_scanned)
+        log->checkpoint_at = log->changed_at + IDLE_US;
+    else
+        log->checkpoint_at = redo->extent.has_work ? log->scan_at : INSTANT_NEVER;
+}

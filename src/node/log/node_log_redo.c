@@ -1,0 +1,180 @@
+/* node_log_redo.c: the redo log, a write-ahead log of the changes that no row has yet, and of the
+ * replies for retries (docs/internals/log.md#the-redo log). Only a new sequencer reads it.
+ *
+ *   record   kind u8 | size varint | name | size varint | bytes
+ *
+ * A CHANGES record has changes of the key `name` (node_log_change.c). A CHECKPOINT record cancels
+ * the earlier ones of that key, whose row may since have been deleted and collected.
+ *
+ * The recent records are a part of the tail. When they reach PAGE_SIZE_MIN, they become a page: the
+ * row `namespace 0 0 J number` in LOG_NAMESPACE, which an entry installs like any other row. */
+#include "node_log_impl.h"
+
+#define PAGE_SIZE_MIN 4096u
+/* These bound the work of a takeover. */
+#define REDO_SIZE_MAX (16u << 20)
+#define REDO_PAGES_MAX 1024u
+#define PAGES_DELETED_MAX 256u /* by one entry */
+#define RECENT_KEPT (1u << 20) /* bytes of the buffer */
+
+void node_log_redo_put(struct node_log *log, const struct log_record *record)
+{
+    struct writer out = buffer_writer(&log->redo.recent,
+                                      LOG_RECORD_OVERHEAD + record->name.size + record->bytes.size);
+
+    write_u8(&out, (uint8_t)record->kind);
+    write_varint(&out, record->name.size);
+    write_slice(&out, record->name);
+    write_varint(&out, record->bytes.size);
+    write_slice(&out, record->bytes);
+    ensure(!out.is_full);
+    log->redo.recent.size += out.size;
+}
+
+bool node_log_redo_take(struct reader *in, struct log_record *record)
+{
+    uint8_t kind;
+
+    if (reader_left(in) == 0)
+        return false;
+    kind = read_u8(in);
+    record->name = read_slice(in, read_varint(in));
+    record->bytes = read_slice(in, read_varint(in));
+    record->kind = (enum log_record_kind)kind;
+    in->is_bad |= kind > RECORD_REPLY;
+    return !in->is_bad;
+}
+
+/* --- pages */
+
+struct slice node_log_page_name(const struct node_log *log, uint64_t page,
+                                uint8_t buffer[LOG_PAGE_NAME_MAX])
+{
+    struct writer out = writer_over(buffer, LOG_PAGE_NAME_MAX);
+
+    write_slice(&out, log->ns);
+    write_u16(&out, 0);
+    write_u8(&out, LOG_PAGE_TAG);
+    write_u64(&out, page);
+    return writer_done(&out);
+}
+
+/* Stops counting the oldest page towards the limits. */
+static void redo_pass_page(struct log_redo *redo)
+{
+    redo->size -= bytes_load_u64(redo->page_sizes.data);
+    buffer_consume(&redo->page_sizes, sizeof(uint64_t));
+    redo->excess_page++;
+}
+
+void node_log_redo_count(const struct node *node, struct node_log *log, size_t size)
+{
+    struct log_redo *redo = &log->redo;
+    struct writer out = buffer_writer(&redo->page_sizes, sizeof(uint64_t));
+
+    write_u64(&out, size);
+    ensure(!out.is_full);
+    redo->page_sizes.size += out.size;
+    redo->size += size;
+    while (redo->size > instant_min(REDO_SIZE_MAX, node_log_memory(node) / 4) ||
+           redo->page_sizes.size > REDO_PAGES_MAX * sizeof(uint64_t))
+        redo_pass_page(redo);
+}
+
+/* Adds a page to an entry, or without `records`, its tombstone. */
+static void redo_put_page(struct node_log *log, struct log_entry *entry, uint64_t page,
+                          const struct buffer *records)
+{
+    struct log_value value = {
+        .value = {.kind = records ? CRDT_VALUE : CRDT_TOMBSTONE, .stamp = entry->version}};
+    SCRATCH struct crdt_order order;
+    uint8_t name[LOG_PAGE_NAME_MAX];
+
+    order = (struct crdt_order){0};
+    node_log_entry_put_other(log, entry, node_log_page_name(log, page, name),
+                             node_log_value_row(&value,
+                                                records ? buffer_slice(records) : SLICE_NONE,
+                                                &order, entry->version));
+}
+
+/* Returns the first page that must stay. The replies before the page `moved` are logged again if
+ * that frees pages which a barrier or the limits want gone. */
+static uint64_t redo_first_kept(const struct node_log *log, const struct log_entry *entry,
+                                uint64_t *moved)
+{
+    const struct log_redo *redo = &log->redo;
+    uint64_t first = instant_min(node_log_redo_needed(log), redo->extent.next_page), replies;
+    size_t size = entry ? entry->size + redo->recent.size + redo->unlogged_size : 0;
+
+    replies = node_log_replies_needed(log, first, &size);
+    *moved = replies < first && size <= LOG_CHANGES_SIZE_MAX &&
+                     (replies < redo->excess_page || !list_is_empty(&log->barriers) ||
+                      (entry && !list_is_empty(&entry->barriers)))
+                 ? first
+                 : 0;
+    return *moved ? first : instant_min(first, replies);
+}
+
+bool node_log_redo_has_garbage(const struct node_log *log)
+{
+    return redo_first_kept(log, NULL, &(uint64_t){0}) > log->redo.extent.first_page;
+}
+
+/* Deletes the oldest pages. Returns the page before which the replies must be logged again. */
+static uint64_t redo_truncate(struct node *node, struct node_log *log, struct log_entry *entry)
+{
+    struct log_redo *redo = &log->redo;
+    uint64_t moved, first = redo_first_kept(log, entry, &moved);
+
+    first = instant_min(first, redo->extent.first_page + PAGES_DELETED_MAX);
+    if (first > redo->extent.first_page) {
+        (void)node_log_version(node, log, 0);
+        node_log_entry_touch(log, entry);
+    }
+    for (; redo->extent.first_page < first; redo->extent.first_page++)
+        redo_put_page(log, entry, redo->extent.first_page, NULL);
+    while (redo->excess_page < first)
+        redo_pass_page(redo);
+    return moved;
+}
+
+/* --- closing an entry */
+
+static bool redo_has_work(const struct node_log *log)
+{
+    return node_log_redo_needed(log) != UINT64_MAX ||
+           log->redo.extent.first_page < log->redo.extent.next_page;
+}
+
+void node_log_redo_close(struct node *node, struct node_log *log, struct log_entry *entry)
+{
+    struct log_redo *redo = &log->redo;
+    uint64_t moved;
+
+    node_log_replies_trim(node, log);
+    moved = redo_truncate(node, log, entry);
+    entry->needs_write |= redo->extent.has_work != redo_has_work(log);
+    /* Unless a page or a dirty key needs them, the recent records start again with the replies. */
+    if (entry->needs_write && !redo_has_work(log)) {
+        redo->recent.size = 0;
+        moved = UINT64_MAX;
+    }
+    list_drain (struct log_row, row, &redo->unlogged, in_unlogged) {
+        node_log_redo_put(log, &(struct log_record){RECORD_CHANGES, log_row_name(row),
+                                                    slice_of(row->changes.data + row->logged,
+                                                             row->changes.size - row->logged)});
+        row->logged = row->changes.size;
+    }
+    node_log_replies_log(log, moved);
+    redo->unlogged_size = redo->unlogged_count = 0;
+    /* Keys that become dirty after a barrier must not share a page with those that it waits for. */
+    if (redo->recent.size >= instant_min(PAGE_SIZE_MIN, node_log_memory(node) / 256) ||
+        (!list_is_empty(&log->barriers) && redo->extent.next_page < log->barrier_page)) {
+        node_log_redo_count(node, log, redo->recent.size);
+        redo_put_page(log, entry, redo->extent.next_page++, &redo->recent);
+        buffer_clear(&redo->recent, RECENT_KEPT);
+    }
+    redo->extent.has_work = redo_has_work(log);
+    entry->redo = redo->extent;
+    entry->recent = blob_keep(buffer_slice(&redo->recent));
+}

@@ -1,0 +1,187 @@
+/* node_log_redo_test.c: changes are committed in the redo log, and their rows are written later.
+ */
+#include "gc_net.h"
+#include "log_net.h"
+#include "redis_program.h"
+#include "text.h"
+
+#define WORDS_MAX 8u
+#define MEMBERS 3000u
+
+/* Runs a command through a peer, and returns the start of its reply. */
+static const char *command(struct net *net, unsigned peer, const char *format, ...)
+{
+    struct op op = {.kind = OP_UPDATE,
+                    .kv = {.update = UPDATE_PROGRAM, .is_multi_row = true, .returns_value = true},
+                    .is_brief = true,
+                    .ns = slice_text(LOCKS)};
+    buffer_auto program = {.max = 10000};
+    struct slice words[WORDS_MAX], line;
+    struct program_record record;
+    static char text[4000];
+    uint32_t count = 0;
+    struct reader in;
+    va_list arguments;
+
+    va_start(arguments, format);
+    line = slice_of(text, (size_t)vsnprintf(text, sizeof text, format, arguments));
+    va_end(arguments);
+    while (line.size > 0)
+        words[count++] = text_split(&line, ' ');
+    assert_true(program_put_head(
+        &program, &(struct program_head){.deletes_max = UINT32_MAX, .trace_us = UINT32_MAX}));
+    assert_true(program_put_command(&program, PROGRAM_CALL, 0, words, count));
+    op.kv.body = buffer_slice(&program);
+    assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
+    in = reader_over(slice_of(net->reply.bodies[0], sizeof net->reply.bodies[0]));
+    assert_true(program_take(&in, &record));
+    (void)snprintf(text, sizeof text, "%.*s", (int)record.text.size - 2, record.text.data);
+    return text;
+}
+
+static const struct log_redo *redo_of(struct log_net log, unsigned rank)
+{
+    return &node_log_find(log.net->peers[log.owners[rank]].node, slice_text(LOCKS))->redo;
+}
+
+/* Creates a sorted set "k" that has several chunks. */
+static struct log_net leaderboard(bool has_history)
+{
+    struct log_net log = log_net(3);
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text(LOCKS),
+                    .space = {.is_patch = true, .history_ms = 3600000, .has_history = true}};
+
+    if (has_history)
+        assert_int_equal(net_do(log.net, 0, &op)->status, STATUS_OK);
+    net_run(log.net, 3000);
+    for (unsigned i = 0; i < MEMBERS; i += 3)
+        command(log.net, log.owners[0], "ZADD k %u player:%040u %u player:%040u %u player:%040u", i,
+                i, i + 1, i + 1, i + 2, i + 2);
+    assert_int_equal(log_barrier(log.net, 0), 1);
+    return log;
+}
+
+TEST(test_many_changes_of_a_key_share_one_row)
+{
+    struct log_net log = log_net(3);
+
+    for (unsigned i = 1; i <= 200; i++)
+        assert_int_equal(strtol(command(log.net, i % 3, "INCR k") + 1, NULL, 10), i);
+    assert_int_equal(counted(log.net, METRIC_LOG_CHECKPOINTS), 0);
+    assert_int_equal(script_number(log.net, 1, "k"), 200);
+    net_run(log.net, 500);
+    assert_int_equal(counted(log.net, METRIC_LOG_CHECKPOINTS), 1);
+    for (unsigned peer = 0; peer < 3; peer++)
+        assert_true(log_stores(log.net, peer, "200"));
+    net_delete(log.net);
+}
+
+TEST(test_a_change_of_a_large_collection_costs_what_it_changes)
+{
+    struct log_net log = leaderboard(true);
+    uint64_t checkpoints = counted(log.net, METRIC_LOG_CHECKPOINTS);
+
+    for (unsigned i = 0; i < 100; i++) {
+        command(log.net, 1, "ZINCRBY k 1 player:%040u", i * 29);
+        net_run(log.net, 300);
+    }
+    assert_int_equal(counted(log.net, METRIC_LOG_CHECKPOINTS), checkpoints);
+    assert_in_range(redo_of(log, 0)->dirty_size, 100, 100 * 200);
+    net_delete(log.net);
+}
+
+TEST(test_a_new_sequencer_replays_the_redo)
+{
+    for (unsigned changes = 3; changes <= 300; changes *= 100) { /* without pages, and with them */
+        struct log_net log = leaderboard(false);
+
+        for (unsigned i = 0; i < changes; i++)
+            command(log.net, log.owners[1], "ZINCRBY k 10000 player:%040u", i * 7);
+        command(log.net, log.owners[1], "SET other 1");
+        assert_int_equal(redo_of(log, 0)->extent.first_page < redo_of(log, 0)->extent.next_page,
+                         changes > 3);
+        net_kill(log.net, log.owners[0]);
+        assert_int_equal(
+            strtol(command(log.net, log.owners[1], "ZCOUNT k 10000 inf") + 1, NULL, 10), changes);
+        assert_string_equal(command(log.net, log.owners[2], "ZCARD k"), ":3000");
+        assert_int_equal(log_barrier(log.net, log.owners[2]), 2);
+        net_delete(log.net);
+    }
+}
+
+TEST(test_another_owner_empties_the_redo_of_a_dead_sequencer)
+{
+    struct log_net log = log_net(3);
+
+    command(log.net, log.owners[0], "SET k kept");
+    net_kill(log.net, log.owners[0]);
+    net_run(log.net, 15000);
+    assert_true(log_stores(log.net, log.owners[1], "kept"));
+    assert_true(log_stores(log.net, log.owners[2], "kept"));
+    net_delete(log.net);
+}
+
+/* The large key keeps the pages, which still have the first change of the deleted one. */
+TEST(test_a_replay_does_not_revive_a_collected_key)
+{
+    struct log_net log = leaderboard(false);
+    struct op op = {.kind = OP_DELETE, .ns = slice_text(LOCKS), .key = slice_text("gone")};
+    uint64_t dropped = counted(log.net, METRIC_TOMBSTONES_DROPPED);
+
+    command(log.net, 0, "ZINCRBY k 1 player:%040u", 1);
+    for (unsigned peer = 0; peer < 3; peer++)
+        gc_on(log.net, peer);
+    command(log.net, 0, "SET gone 1");
+    assert_int_equal(net_do(log.net, 0, &op)->status, STATUS_OK);
+    for (unsigned i = 0; i < 20; i++) {
+        command(log.net, 0, "ZINCRBY k 1 player:%040u", i);
+        net_run(log.net, 1000);
+    }
+    assert_true(counted(log.net, METRIC_TOMBSTONES_DROPPED) > dropped);
+    net_kill(log.net, log.owners[0]);
+    assert_string_equal(command(log.net, log.owners[1], "EXISTS gone"), ":0");
+    net_delete(log.net);
+}
+
+TEST(test_the_redo_and_the_open_keys_stay_within_their_memory)
+{
+    struct log_net log = log_net(3);
+    struct node *sequencer = log.net->peers[log.owners[0]].node;
+
+    sequencer->config.log_memory = 200000;
+    for (unsigned i = 0; i < 2000; i++) {
+        command(log.net, 1, "RPUSH list%u %0300u", i % 500, i);
+        assert_in_range(sequencer->state.logs->memory, 1, 2 * sequencer->config.log_memory);
+        assert_in_range(redo_of(log, 0)->extent.next_page - redo_of(log, 0)->extent.first_page, 0,
+                        100);
+    }
+    assert_string_equal(command(log.net, 2, "LLEN list7"), ":4");
+    net_run(log.net, 20000);
+    assert_false(redo_of(log, 0)->extent.has_work);
+    assert_int_equal(sequencer->state.logs->memory, 0);
+    net_delete(log.net);
+}
+
+TEST(test_the_past_has_every_version_between_two_rows)
+{
+    struct log_net log = leaderboard(true);
+    uint64_t times[20], checkpoints = counted(log.net, METRIC_LOG_CHECKPOINTS);
+
+    for (unsigned i = 0; i < 20; i++) {
+        net_run(log.net, 20);
+        times[i] = op_time_of(log.net->peers[0].node->wall_ms);
+        net_run(log.net, 20);
+        command(log.net, i % 3, i % 7 == 6 ? "DEL text" : "APPEND text %010u", i);
+    }
+    assert_int_equal(counted(log.net, METRIC_LOG_CHECKPOINTS), checkpoints);
+    for (unsigned i = 0; i < 20; i++) {
+        struct op op = {
+            .kind = OP_GET, .ns = slice_text(LOCKS), .key = slice_text("text"), .at = times[i]};
+
+        assert_int_equal(net_do(log.net, i % 3, &op)->status, i % 7 ? STATUS_OK : STATUS_MISSING);
+        if (i % 7)
+            assert_int_equal(strlen(log.net->reply.bodies[0]), 10 * (i % 7));
+    }
+    net_delete(log.net);
+}
