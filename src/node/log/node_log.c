@@ -89,7 +89,7 @@ static void log_clear(struct node *node, struct node_log *log, struct list *wait
     node_log_replies_clear(log);
     log->chosen = log->proposed = NULL;
     log->queued_size = 0;
-    log->barrier_page = log->saved_time = 0;
+    log->barrier_page = 0;
     log->flush_at = log->checkpoint_at = INSTANT_NEVER;
     blob_drop(&log->next);
 }

@@ -196,8 +196,6 @@ static void checkpoint_release(struct node *node, struct node_log *log)
     list_each_safe (struct node_task, task, &log->barriers, in_load) {
         if (task->coord.next.stamp > node_log_redo_needed(log))
             break;
-        if (task->coord.next.actor > log->saved_time)
-            log->saved_time = task->coord.next.actor;
         list_remove(&task->in_load);
         list_push_back(&node_log_entry_open(node, log, 0)->barriers, &task->in_load);
     }

@@ -192,7 +192,6 @@ struct node_log {
     /* node_log_checkpoint.c */
     struct list barriers;  /* that wait; coord.next has the time and the `barrier_page` of each */
     uint64_t barrier_page; /* the changes of those are in the pages before this */
-    uint64_t saved_time;   /* the rows of all changes up to this time are in entries */
     instant changed_at, scan_at, checkpoint_at;
     bool is_idle_scanned;
     /* node_log_names.c */

@@ -147,10 +147,7 @@ void node_log_await_install(struct node *node, struct node_log *log, struct node
         node_log_entry_touch(log, entry);
     }
     node_history_raise(node, time);
-    if (time != 0 && time <= log->saved_time) {
-        list_push_back(&entry->barriers, &task->in_load);
-        return;
-    }
-    task->coord.next = (struct dot){time, log->barrier_page = log->redo.extent.next_page + 1};
+    /* Even a listing of the past needs the later changes: it marks the keys that have any. */
+    task->coord.next.stamp = log->barrier_page = log->redo.extent.next_page + 1;
     list_push_back(&log->barriers, &task->in_load);
 }

@@ -1,5 +1,4 @@
-/* node_log_redo_test.c: changes are committed in the redo log, and their rows are written later.
- */
+/* node_log_redo_test.c: changes are committed in the redo log, and get their rows later. */
 #include "gc_net.h"
 #include "log_net.h"
 #include "redis_program.h"
@@ -183,5 +182,24 @@ TEST(test_the_past_has_every_version_between_two_rows)
         if (i % 7)
             assert_int_equal(strlen(log.net->reply.bodies[0]), 10 * (i % 7));
     }
+    net_delete(log.net);
+}
+
+TEST(test_a_rollback_sees_changes_after_a_listing_of_its_time)
+{
+    struct log_net log = leaderboard(true);
+    struct op list = {.kind = OP_LIST, .ns = slice_text(LOCKS)};
+    struct op rollback = {.kind = OP_ROLLBACK, .ns = list.ns, .awaits_job = true};
+
+    command(log.net, 0, "SET text good");
+    net_run(log.net, 20);
+    list.at = rollback.at = op_time_of(log.net->peers[0].node->wall_ms);
+    net_run(log.net, 20);
+    assert_int_equal(net_do(log.net, 0, &list)->status, STATUS_OK);
+    command(log.net, 1, "SET text bad");
+    command(log.net, 1, "SET new bad");
+    assert_int_equal(net_do(log.net, 0, &rollback)->status, STATUS_OK);
+    assert_string_equal(command(log.net, 2, "GET text"), "$4\r\ngood");
+    assert_string_equal(command(log.net, 2, "EXISTS new"), ":0");
     net_delete(log.net);
 }
