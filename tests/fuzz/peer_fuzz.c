@@ -99,27 +99,31 @@ static void fuzz_sizes(struct slice input)
     }
 }
 
-/* Encoding the decoded replies must give bytes that are decoded to the same again. */
-static void check_replies(struct slice bytes)
+/* Records of a redo log. The changes of each are applied to an absent key, as far as they fit. */
+static void fuzz_redo(struct slice input)
 {
-    static struct node_log log;
     struct net *net = cluster();
     struct node *node = net->peers[0].node;
-    struct slice encoded[2];
+    SCRATCH struct crdt_order order;
+    struct log_record record;
 
     node->fx = &net->fx;
-    for (unsigned i = 0; i < 2; i++) {
-        map_init(&log.replies, UINT32_MAX, (const uint8_t[HASH_SEED_SIZE]){0});
-        node_log_replies_decode(node, &log, i ? encoded[0] : bytes);
-        encoded[i] = node_log_replies_encode(node, &log, 0);
-        node_log_replies_clear(&log);
+    for (struct reader in = reader_over(input); node_log_redo_take(&in, &record);) {
+        struct reader changes = reader_over(record.bytes);
+        struct log_change change;
+        struct log_value value;
+
+        node_log_value_open(&value, NULL, &order);
+        while (node_log_change_take(&changes, &change) &&
+               node_log_change_apply(node, &value, &change, SLICE_NONE))
+            ensure(value.value.stamp == change.revision);
+        node_log_value_close(node, &value);
     }
-    ensure(slice_equal(encoded[0], encoded[1]));
     node->fx = NULL;
     effects_reset(&net->fx);
 }
 
-/* The tail of a log, with its entries and replies. It has only one encoding. */
+/* The tail of a log, with its entries and recent records. The newest format has one encoding. */
 static void fuzz_tail(struct slice input)
 {
     struct log_tail tail;
@@ -129,13 +133,13 @@ static void fuzz_tail(struct slice input)
     if (input.size == 0 || !node_log_tail_decode(input, &tail))
         return;
     again = node_log_tail_encode(&tail);
-    ensure(slice_equal(blob_slice(again), input));
+    ensure(input.data[0] < again->data[0] || slice_equal(blob_slice(again), input));
     blob_drop(&again);
     for (struct reader in = reader_over(tail.chosen); node_log_item_take(&in, &item);) {
         again = item.base ? node_log_delta_apply(tail.proposed, item.bytes) : NULL;
         blob_drop(&again);
     }
-    check_replies(tail.replies);
+    fuzz_redo(tail.recent);
 }
 
 /* A delta from a fixed row. The delta that is made for its result must have the same result. */
@@ -365,9 +369,9 @@ static void fuzz_ledger(struct slice input)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static void (*const formats[])(struct slice) = {fuzz_message, fuzz_tail,    fuzz_delta,
-                                                    fuzz_catalog, fuzz_journal, fuzz_wal,
-                                                    fuzz_stub,    fuzz_ledger,  fuzz_sizes};
+    static void (*const formats[])(struct slice) = {
+        fuzz_message, fuzz_tail, fuzz_delta,  fuzz_catalog, fuzz_journal,
+        fuzz_wal,     fuzz_stub, fuzz_ledger, fuzz_sizes,   fuzz_redo};
 
     if (size > 0)
         formats[data[0] % (sizeof formats / sizeof *formats)](slice_of(data + 1, size - 1));

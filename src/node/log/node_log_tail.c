@@ -42,7 +42,7 @@ struct blob *node_log_tail_encode(const struct log_tail *tail)
 bool node_log_tail_decode(struct slice bytes, struct log_tail *tail)
 {
     struct reader in = reader_over(bytes);
-    uint8_t format = read_u8(&in);
+    uint8_t format = read_u8(&in), has_work = 0;
 
     *tail = (struct log_tail){0};
     if (bytes.size == 0)
@@ -61,11 +61,12 @@ bool node_log_tail_decode(struct slice bytes, struct log_tail *tail)
     if (format > 1) {
         tail->redo.first_page = read_u64(&in);
         tail->redo.next_page = read_u64(&in);
-        tail->redo.has_work = read_u8(&in);
+        has_work = read_u8(&in);
+        tail->redo.has_work = has_work;
         tail->recent = read_slice(&in, read_u32(&in));
     }
     tail->actors = read_slice(&in, reader_left(&in));
-    return !in.is_bad && tail->redo.first_page <= tail->redo.next_page;
+    return !in.is_bad && has_work <= 1 && tail->redo.first_page <= tail->redo.next_page;
 }
 
 bool node_log_tail_open(const struct node *node, struct slice ns, struct slice bytes,
@@ -78,10 +79,11 @@ bool node_log_tail_open(const struct node *node, struct slice ns, struct slice b
         return false;
     /* Timestamps are normally even, but the one that ends a move of keys is odd. */
     if (tail->origin != origin)
-        *tail = (struct log_tail){.origin = origin,
-                                  .version = tail->version,
-                                  .keys = origin % 2 ? LOG_KEYS_UNKNOWN : 0,
-                                  .redo = {tail->redo.next_page, tail->redo.next_page}};
+        *tail = (struct log_tail){
+            .origin = origin,
+            .version = tail->version,
+            .keys = origin % 2 ? LOG_KEYS_UNKNOWN : 0,
+            .redo = {.first_page = tail->redo.next_page, .next_page = tail->redo.next_page}};
     return true;
 }
 

@@ -208,7 +208,8 @@ static enum status direct_commit(struct direct *direct, enum status status, stru
     if (!*has_changed && node_strong_may_be_duplicated(task)) {
         commit = (struct log_commit){
             .id = commit.id,
-            .reply = {status, status == STATUS_OK ? commit.reply.bytes : SLICE_NONE}};
+            .reply = {.status = status,
+                      .bytes = status == STATUS_OK ? commit.reply.bytes : SLICE_NONE}};
         task->coord.is_sent = node_log_commit(node, direct->log, &commit);
     }
     task->coord.is_sent |= *has_changed;
