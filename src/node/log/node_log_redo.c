@@ -1,5 +1,5 @@
 /* node_log_redo.c: the redo log, a write-ahead log of the changes that no row has yet, and of the
- * replies for retries (docs/internals/log.md#the-redo log). Only a new sequencer reads it.
+ * replies for retries (docs/internals/log.md#the-redo-log). Only a new sequencer reads it.
  *
  *   record   kind u8 | size varint | name | size varint | bytes
  *
