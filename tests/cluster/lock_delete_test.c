@@ -107,6 +107,21 @@ TEST(test_no_redis_command_ends_it)
     close(fd);
 }
 
+TEST(test_an_expiry_in_the_past_fails_like_del)
+{
+    int fd = redis_connect(redis_port);
+    char error[400];
+
+    for (unsigned i = 0; i < 2; i++) {
+        assert_string_equal(redis_ask(fd, i ? "SELECT 2" : "SELECT 1"), "+OK\r\n");
+        snprintf(error, sizeof error, "%s", redis_ask(fd, "DEL mutex"));
+        assert_non_null(strstr(error, "the key is a lock that is currently held"));
+        assert_string_equal(redis_ask(fd, "EXPIRE mutex -1"), error);
+        assert_string_equal(redis_ask(fd, "PEXPIREAT mutex 1"), error);
+    }
+    close(fd);
+}
+
 /* This test comes last, because its token switches authentication on. */
 TEST(test_the_removal_of_an_application_ends_it)
 {

@@ -3,6 +3,7 @@
 #include "files.h"
 #include "keyname.h"
 #include "resp.h"
+#include "table.h"
 
 /* --- what all commands about a key share */
 
@@ -568,6 +569,13 @@ static enum resp_verdict modify_read(struct resp_call *call, const struct modify
     return RESP_OP;
 }
 
+/* Returns whether a deletion was refused because the key is a held lock. A retry would not help. */
+static bool modify_is_lock(const struct result *result)
+{
+    return result->kind == OP_DELETE && result->value_count > 0 &&
+           result->values[0].type == TYPE_TABLE && table_is_lock(result->values[0].body);
+}
+
 RESP_RENDER(resp_modified)
 {
     const struct modify_rule *rule = modify_rule(call);
@@ -577,7 +585,7 @@ RESP_RENDER(resp_modified)
     resp_args(call);
     if (is_read && (result->status == STATUS_OK || result->status == STATUS_MISSING))
         return modify_read(call, rule, result);
-    if (result->status == STATUS_PRECONDITION && !is_read)
+    if (result->status == STATUS_PRECONDITION && !is_read && !modify_is_lock(result))
         return call->slot->resp.step < STEPS_MAX ? RESP_OP : resp_key_is_busy(call);
     if (result->status == STATUS_ONE_ORDER && !is_read &&
         modify_load(&call->slot->base.text).is_typed)
