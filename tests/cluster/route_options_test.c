@@ -339,13 +339,59 @@ TEST(test_an_inherited_rule_ends_only_on_request)
     expect("status o.test /a; status b.m.test /b", "<200><200>");
 }
 
+TEST(test_deny_lists_add_up)
+{
+    run("tool route add da.test web --deny 127.0.0.3,$(seq -s, -f 10.0.0.%g 63) && "
+        "tool route add da.test web --path /a --deny 127.0.0.4 && "
+        "tool route add da.test web --path /a/b --deny 127.0.0.5 --allow 127.0.0.0/8 && "
+        "tool route add da.test web --path /open --public --deny 127.0.0.4 && "
+        "tool route add da.test web --path /open/b --deny 127.0.0.5");
+    expect("for i in 3 4 5 6; do status da.test /a/b --interface 127.0.0.$i; done",
+           "<403><403><403><200>");
+    expect("for i in 3 4 5; do status da.test /a --interface 127.0.0.$i; done", "<403><403><200>");
+    expect("for i in 3 4 5; do status da.test /open/b --interface 127.0.0.$i; done",
+           "<200><403><403>");
+    expect("tool routes | grep '^da.test-a '", "deny,deny(da.test)");
+    expect("tool route rm da.test", "would lose the `deny` that it inherits from \"da.test\"");
+    expect("tool route add da.test web --reset-options", "would lose the `deny`");
+    expect("tool route rm da.test-a", "would lose the `deny` that it inherits from \"da.test-a\"");
+    run("tool route add da.test web --path /a/b --deny 127.0.0.4 && tool route rm da.test-a && "
+        "tool route add da.test web --unset deny");
+    expect("for i in 3 4; do status da.test /a/b --interface 127.0.0.$i; done", "<200><403>");
+}
+
+TEST(test_a_reset_does_not_open_the_routes_below)
+{
+    run("tool route add re.test web --basic-auth ann:x && tool route add re.test web --path /a");
+    expect("tool route add re.test web --reset-options",
+           "\"re.test-a\" would lose the `basic_auth`");
+    expect("tool route add re.test web --reset-options --public", "would lose");
+    run("tool route add re.test web --reset-options --basic-auth bob:y");
+    expect("status re.test /; status re.test /a; status re.test /a -u bob:y", "<401><401><200>");
+    run("tool route add re.test web --reset-options --unset basic-auth");
+    expect("status re.test /; status re.test /a", "<200><200>");
+}
+
+TEST(test_apply_opens_only_the_routes_in_its_file)
+{
+    run("tool route add ap.test web --allow 10.0.0.0/8 && tool route add ap.test web --path /a && "
+        "printf 'routes:\\n  - {host: ap.test, service: web}\\n' >ap.yaml");
+    expect("tool apply ap.yaml --yes", "would lose the `allow`");
+    expect("status ap.test /a", "<403>");
+    run("echo '  - {host: ap.test, path: /a, service: web}' >>ap.yaml && tool apply ap.yaml --yes");
+    expect("status ap.test /a", "<200>");
+}
+
 TEST(test_a_route_inherits_from_a_site)
 {
     run("mkdir team && echo one >team/index.html && tool route add v.test web --path /api && "
         "tool site deploy team v.test --basic-auth ann:x");
     expect("status v.test /api; status v.test /api -u ann:x", "<401><200>");
     expect("tool site rm v.test --yes", "would lose");
+    expect("tool site deploy team v.test --reset-options", "would lose");
     expect("status v.test /api; get v.test / -u ann:x", "<401>one");
+    run("tool site deploy team v.test --unset basic-auth");
+    expect("status v.test /api", "<200>");
 }
 
 TEST(test_adding_an_instance_again_keeps_its_options)

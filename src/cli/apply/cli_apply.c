@@ -65,6 +65,54 @@ static int apply_make_space(const struct apply *apply)
     return code;
 }
 
+static const char *const RULES[] = {APPLY_USERS, "allow", "deny"};
+#define RULE_COUNT (sizeof(RULES) / sizeof(RULES[0]))
+
+static bool apply_drops(const struct apply_entry *entry, const char *rule)
+{
+    return json_object_get(entry->before, rule) && !json_object_get(entry->after, rule);
+}
+
+/* Returns whether a route that the plan does not cover may inherit a rule from the route `id`. The
+ * API names only the nearest source of a deny list, so any source counts for that rule. */
+static bool apply_has_unlisted_heir(const struct apply *apply, const json_t *routes, const char *id,
+                                    const char *rule)
+{
+    for (size_t i = 0; i < json_array_size(routes); i++) {
+        const json_t *route = json_array_get(routes, i);
+        const json_t *source = json_object_get(json_object_get(route, "inherited"), rule);
+        bool is_unlisted = json_is_string(source) && (strcmp(rule, "deny") == 0 ||
+                                                      strcmp(json_string_value(source), id) == 0);
+
+        for (size_t k = 0; is_unlisted && k < apply->count; k++)
+            is_unlisted = apply->entries[k].kind == APPLY_NAMESPACE ||
+                          strcmp(apply->entries[k].id, CLI_TEXT(route, "id")) != 0;
+        if (is_unlisted)
+            return true;
+    }
+    return false;
+}
+
+/* A peer lifts an inherited rule only if its field is null. The file asks for that by omitting the
+ * rule, but only for the routes that it lists or prunes. */
+static int apply_unset_rules(const struct apply *apply, const struct apply_entry *entry)
+{
+    json_auto_t *json = NULL;
+
+    for (size_t i = 0; i < RULE_COUNT; i++) {
+        int code;
+
+        if (!apply_drops(entry, RULES[i]))
+            continue;
+        code = json ? CLI_DONE : cli_get_json(apply->cli, "/v1/routes", &json, NULL);
+        if (code != CLI_DONE)
+            return code;
+        if (!apply_has_unlisted_heir(apply, json_object_get(json, "routes"), entry->id, RULES[i]))
+            (void)json_object_set_new(entry->fields, RULES[i], json_null());
+    }
+    return CLI_DONE;
+}
+
 /* Two routes cannot serve the same requests, so a route that is in the way is removed first. The
  * plan either prunes that route, or stores it later with another host or path. */
 static int apply_run_route(const struct apply *apply, const struct apply_entry *entry)
@@ -77,6 +125,8 @@ static int apply_run_route(const struct apply *apply, const struct apply_entry *
     if (code == CLI_DONE && !json_object_get(apply->routes, entry->id))
         code = apply_make_space(apply);
     if (code == CLI_DONE)
+        code = apply_unset_rules(apply, entry);
+    if (code == CLI_DONE)
         code = entry->kind == APPLY_SITE ? cli_apply_site_run(apply, entry)
                                          : cli_apply_route_put(apply, entry);
     (void)json_object_set(apply->routes, entry->id, entry->after);
@@ -86,10 +136,8 @@ static int apply_run_route(const struct apply *apply, const struct apply_entry *
 /* Returns whether an entry takes an access rule from its route. */
 static bool apply_lifts_rule(const struct apply_entry *entry)
 {
-    static const char *const rules[] = {APPLY_USERS, "allow", "deny"};
-
-    for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
-        if (json_object_get(entry->before, rules[i]) && !json_object_get(entry->after, rules[i]))
+    for (size_t i = 0; i < RULE_COUNT; i++)
+        if (apply_drops(entry, RULES[i]))
             return true;
     return cli_is_true(entry->after, "public") && !cli_is_true(entry->before, "public");
 }

@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "catalog.h"
+#include "catalog_tree.h"
 
 #define ROUTE_TEXT_MAX 255  /* bytes of a host, a path and the name of a field */
 #define CACHE_MIN (1 << 20) /* bytes; less keeps no usual page */
@@ -25,46 +25,110 @@ static bool proxy_is_same_match(const struct route_node *one, const struct route
            slice_equal(one->path, other->path);
 }
 
-/* Returns whether the change of a route from `old` to `new` asks to lift a rule for the routes
- * below it. Either is NULL if the route does not exist. */
-static bool proxy_is_lifted(const struct route_node *old, const struct route_node *new,
+/* A request's change of one route. `old` and `new` are NULL if the route does not exist. */
+struct proxy_change {
+    const struct route_tree *before, *after;
+    const struct route_node *old, *new;
+    const json_t *fields; /* of the request, including those that are null */
+};
+
+/* Returns whether a change only removes a rule from the route `source`, which stays in place. */
+static bool proxy_drops_rule(const struct proxy_change *change, const struct route_node *source,
+                             enum route_rule rule)
+{
+    return source == change->old && proxy_is_same_match(source, change->new) &&
+           !route_has_rule(&change->new->route, rule);
+}
+
+/* Returns whether a change asks to lift the rule of `source` for the routes below. A request that
+ * merely omits the field does not. */
+static bool proxy_is_lifted(const struct proxy_change *change, const struct route_node *source,
                             enum route_rule rule)
 {
-    if (old && route_has_rule(&old->route, rule))
-        return proxy_is_same_match(old, new) && !route_has_rule(&new->route, rule);
-    return new && new->route.is_public;
+    if (source == change->old)
+        return proxy_drops_rule(change, source, rule) &&
+               json_object_get(change->fields, proxy_rule_fields[rule]);
+    return change->new && change->new->route.is_public;
 }
 
-/* Returns whether a route lost a rule that it inherited, other than to the rule of `changed`. */
-static bool proxy_loses_rule(const struct route_node *node, const struct route_tree *after,
-                             const struct route_node *changed, enum route_rule rule)
+/* Returns whether a route's own deny list or an inherited one has an entry. */
+static bool proxy_denies(const struct route_tree *tree, const struct route_node *node,
+                         struct slice network)
 {
-    const struct route_node *now = node->from[rule] ? route_tree_find(after, node->id) : NULL;
-    const struct route_node *from = now ? now->from[rule] : NULL;
+    struct route_ancestors ancestors = {.tree = tree, .node = node};
+    struct slice line;
 
-    return proxy_is_same_match(node, now) && !route_has_rule(&now->route, rule) &&
-           !(from && (from == changed || slice_equal(from->id, node->from[rule]->id)));
+    for (; node; node = route_ancestors_next(&ancestors))
+        for (struct slice list = node->route.deny; route_line_next(&list, &line);)
+            if (slice_equal(line, network))
+                return true;
+    return false;
 }
 
-/* Refuses a change of the route `id` that ends an inherited access rule as a side effect. */
-static bool proxy_keeps_rules(struct edge_call *call, const struct route_tree *before,
-                              const struct route_tree *after, struct slice id)
+/* Returns whether the route `now` still inherits a deny list from `source`, or has its entries. */
+static bool proxy_keeps_deny(const struct route_tree *after, const struct route_node *now,
+                             const struct route_node *source)
 {
-    const struct route_node *old = route_tree_find(before, id), *new = route_tree_find(after, id);
-    char heir[SERVICE_ID_MAX + 1], source[SERVICE_ID_MAX + 1];
+    struct route_ancestors ancestors = {.tree = after, .node = now};
+    const struct route_node *other;
+    struct slice line;
 
-    array_each (const struct route_node, node, before->nodes, before->count)
+    while ((other = route_ancestors_next(&ancestors)))
+        if (other->route.deny.size > 0 && slice_equal(other->id, source->id))
+            return true;
+    for (struct slice list = source->route.deny; route_line_next(&list, &line);)
+        if (!proxy_denies(after, now, line))
+            return false;
+    return true;
+}
+
+/* Returns the route whose rule `node` would lose as a side effect of a change, or NULL. */
+static const struct route_node *proxy_lost_source(const struct proxy_change *change,
+                                                  const struct route_node *node,
+                                                  enum route_rule rule)
+{
+    struct route_ancestors ancestors = {.tree = change->before, .node = node};
+    const struct route_node *source = node->from[rule], *from;
+    const struct route_node *now = source ? route_tree_find(change->after, node->id) : NULL;
+
+    if (!proxy_is_same_match(node, now))
+        return NULL;
+    if (rule == ROUTE_RULE_DENY) {
+        while ((source = route_ancestors_next(&ancestors)))
+            if (source->route.deny.size > 0 && !proxy_is_lifted(change, source, rule) &&
+                !proxy_keeps_deny(change->after, now, source))
+                return source;
+        return NULL;
+    }
+    from = now->from[rule];
+    if (route_has_rule(&now->route, rule) || proxy_is_lifted(change, source, rule) ||
+        (from && (from == change->new || slice_equal(from->id, source->id))))
+        return NULL;
+    return source;
+}
+
+/* Refuses a change that ends an inherited access rule as a side effect. */
+static bool proxy_keeps_rules(struct edge_call *call, const struct proxy_change *change)
+{
+    char heir[SERVICE_ID_MAX + 1], text[SERVICE_ID_MAX + 1];
+
+    array_each (const struct route_node, node, change->before->nodes, change->before->count)
         for (enum route_rule rule = 0; rule < ROUTE_RULE_HTTPS; rule++) {
-            if (!proxy_loses_rule(node, after, new, rule) || proxy_is_lifted(old, new, rule))
+            const struct route_node *source = proxy_lost_source(change, node, rule);
+
+            if (!source)
                 continue;
             (void)edge_refuse(call->fault, PROBLEM_CONFLICT, "the route \"",
                               edge_text_copy(heir, sizeof heir, node->id), "\" would lose the `",
                               proxy_rule_fields[rule], "` that it inherits from \"",
-                              edge_text_copy(source, sizeof source, node->from[rule]->id), "\"");
-            edge_fault_hint(call->fault,
-                            "first remove the route that inherits, give it rules of its own, or "
-                            "open it with --public",
-                            NULL);
+                              edge_text_copy(text, sizeof text, source->id), "\"");
+            edge_fault_hint(
+                call->fault,
+                proxy_drops_rule(change, source, rule)
+                    ? "repeat the rule, or open both routes with --unset or a null field"
+                    : "first remove the route that inherits, give it the rule itself, "
+                      "or open it with --public",
+                NULL);
             return false;
         }
     return true;
@@ -88,18 +152,24 @@ static bool proxy_is_unique(struct edge_call *call, const struct route_tree *bef
     return true;
 }
 
-/* Checks the request's change against the other routes. `route` is NULL for a removal. */
-static bool proxy_may_change(struct edge_call *call, const struct route *route)
+/* Checks the request's change against the other routes. A removal has no `route` or `fields`. */
+static bool proxy_may_change(struct edge_call *call, const struct route *route,
+                             const json_t *fields)
 {
     const struct catalog *catalog = call->edge->config.catalog;
     struct slice id = call->op->service.id;
     struct route_tree *before = route_tree_new(catalog, SLICE_NONE, NULL);
     struct route_tree *after = route_tree_new(catalog, id, route);
-    bool is_allowed =
-        before && after
-            ? proxy_is_unique(call, before, after, id) && proxy_keeps_rules(call, before, after, id)
-            : edge_refuse(call->fault, PROBLEM_OVERLOADED, "out of memory");
+    struct proxy_change change = {.before = before, .after = after, .fields = fields};
+    bool is_allowed;
 
+    if (before && after) {
+        change.old = route_tree_find(before, id);
+        change.new = route_tree_find(after, id);
+        is_allowed = proxy_is_unique(call, before, after, id) && proxy_keeps_rules(call, &change);
+    } else {
+        is_allowed = edge_refuse(call->fault, PROBLEM_OVERLOADED, "out of memory");
+    }
     free(before);
     free(after);
     return is_allowed;
@@ -142,7 +212,7 @@ enum edge_verdict edge_proxy_remove(struct edge_call *call)
 {
     enum edge_verdict verdict = proxy_change(call, false);
 
-    return verdict == VERDICT_OP && !proxy_may_change(call, NULL) ? VERDICT_FAULT : verdict;
+    return verdict == VERDICT_OP && !proxy_may_change(call, NULL, NULL) ? VERDICT_FAULT : verdict;
 }
 
 /* --- the body of a PUT; each returns NULL, or what the field would have to be */
@@ -479,7 +549,7 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
     route_write(&route, &out);
     if (clash)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, clash);
-    if (!call->slot->is_dry_run && !proxy_may_change(call, &route))
+    if (!call->slot->is_dry_run && !proxy_may_change(call, &route, given))
         return VERDICT_FAULT;
     if (out.is_full)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "a route is limited to 15 KiB");

@@ -1,6 +1,7 @@
 /* proxy_option.c: prepares the options of a route for use, and copies them for each request. */
 #include <stdlib.h>
 
+#include "catalog_tree.h"
 #include "proxy_private.h"
 
 #define PREFIX_HEADER "X-Forwarded-Prefix"
@@ -31,8 +32,8 @@ static bool networks_add(struct proxy_route *route, struct slice list, uint32_t 
 {
     struct slice line;
 
-    while (route_line_next(&list, &line)) {
-        if (*count == ROUTE_NETWORKS_MAX ||
+    for (uint32_t added = 0; route_line_next(&list, &line); added++) {
+        if (added == ROUTE_NETWORKS_MAX ||
             !route_network_parse(line, &route->networks[route->deny_count + route->allow_count]))
             return false;
         ++*count;
@@ -40,15 +41,24 @@ static bool networks_add(struct proxy_route *route, struct slice list, uint32_t 
     return true;
 }
 
-static bool networks_prepare(struct proxy_route *route)
+static bool networks_prepare(struct proxy_route *route, const struct route_tree *tree,
+                             const struct route_node *node)
 {
+    struct route_ancestors counted = {.tree = tree, .node = node}, ancestors = counted;
+    const struct route_node *other;
+    size_t lists = 2;
+    bool is_valid = true;
+
     if (route->route.allow.size + route->route.deny.size == 0)
         return true;
-    route->networks = calloc(2 * ROUTE_NETWORKS_MAX, sizeof(*route->networks));
+    while ((other = route_ancestors_next(&counted)))
+        lists += other->route.deny.size > 0;
+    route->networks = calloc(lists * ROUTE_NETWORKS_MAX, sizeof(*route->networks));
     if (!route->networks)
         return false;
-    if (!networks_add(route, route->route.deny, &route->deny_count) ||
-        !networks_add(route, route->route.allow, &route->allow_count))
+    for (other = node; other && is_valid; other = route_ancestors_next(&ancestors))
+        is_valid = networks_add(route, other->route.deny, &route->deny_count);
+    if (!is_valid || !networks_add(route, route->route.allow, &route->allow_count))
         route->deny_count = route->allow_count = 0; /* empty lists admit no client */
     return true;
 }
@@ -75,7 +85,8 @@ bool proxy_is_restricted(const struct route *route)
     return route->users.size + route->allow.size + route->deny.size > 0 || route->max_body > 0;
 }
 
-bool proxy_route_prepare(struct proxy_route *route)
+bool proxy_route_prepare(struct proxy_route *route, const struct route_tree *tree,
+                         const struct route_node *node)
 {
     const struct route *stored = &route->route;
 
@@ -85,7 +96,8 @@ bool proxy_route_prepare(struct proxy_route *route)
         stored->strips_prefix || stored->compresses || stored->timeout_ms > 0 ||
         stored->connect_timeout_ms > 0 ||
         stored->redirect.size + stored->request_headers.size + stored->response_headers.size > 0;
-    return networks_prepare(route) && headers_prepare(route) && proxy_redirect_prepare(route);
+    return networks_prepare(route, tree, node) && headers_prepare(route) &&
+           proxy_redirect_prepare(route);
 }
 
 /* --- requests */

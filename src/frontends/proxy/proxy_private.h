@@ -29,7 +29,7 @@ struct proxy_route {
     bool is_restricted;        /* it has users, an address list or a body limit */
     bool has_own_rules;        /* that is so without the rules that it inherits */
     struct blob *request_headers, *response_headers; /* owned; NULL: none */
-    struct route_network *networks; /* owned: those of route.deny, then those of route.allow */
+    struct route_network *networks; /* owned: all that are denied, then those of route.allow */
     uint32_t deny_count, allow_count;
 };
 
@@ -285,8 +285,10 @@ bool proxy_has_parent_segment(struct slice target);
 
 /* Whether a route has users, an address list or a body limit. */
 bool proxy_is_restricted(const struct route *route);
-/* Derives the fields for options from route->route. Returns false without memory. */
-bool proxy_route_prepare(struct proxy_route *route);
+/* Derives the fields for options from route->route, and from the deny lists of its node and the
+ * ancestors of that node. Returns false without memory. */
+bool proxy_route_prepare(struct proxy_route *route, const struct route_tree *tree,
+                         const struct route_node *node);
 /* Fills in the options that do not depend on checks. */
 void proxy_options_open(struct proxy_options *options, const struct proxy_route *route,
                         const struct proxy_head *head);

@@ -169,7 +169,8 @@ static int route_compare_services(const void *a, const void *b)
     return service_name_compare(one->route.service, other->route.service);
 }
 
-static bool table_add_route(struct proxy *proxy, const struct route_node *node)
+static bool table_add_route(struct proxy *proxy, const struct route_tree *tree,
+                            const struct route_node *node)
 {
     const struct catalog_instance *instance = catalog_find(proxy->catalog, ROUTE_HOME, node->id);
     struct proxy_route *added = &proxy->routes[proxy->route_count++];
@@ -186,7 +187,7 @@ static bool table_add_route(struct proxy *proxy, const struct route_node *node)
         added->cache->is_immutable = route->deployment.size > 0;
     if (route->rate > 0 && !proxy->buckets)
         proxy->buckets = calloc(BUCKETS, sizeof(*proxy->buckets));
-    return added->path && proxy_route_prepare(added);
+    return added->path && proxy_route_prepare(added, tree, node);
 }
 
 static bool table_add_services(struct proxy *proxy, instant now)
@@ -214,7 +215,7 @@ static bool table_add_routes(struct proxy *proxy)
     bool is_added = tree != NULL;
 
     for (uint32_t i = 0; is_added && i < tree->count; i++)
-        is_added = table_add_route(proxy, &tree->nodes[i]);
+        is_added = table_add_route(proxy, tree, &tree->nodes[i]);
     free(tree);
     return is_added;
 }

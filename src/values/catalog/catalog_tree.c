@@ -1,9 +1,9 @@
 /* catalog_tree.c: which access rules a route inherits (docs/internals/services.md#the-proxy).
  *
- * The ancestors of a route are those that would serve its requests without it. Each rule comes from
- * the nearest ancestor that has it, and a public route ends the search. Nothing inherited is
- * stored, so the result does not depend on the order in which the routes were created. */
-#include "catalog.h"
+ * The ancestors of a route are those that would serve its requests without it. Deny lists add up,
+ * and each other rule comes from the nearest ancestor that has it. A public route ends the search.
+ * Nothing inherited is stored, so the order in which the routes were created does not matter. */
+#include "catalog_tree.h"
 
 #include <stdlib.h>
 
@@ -55,35 +55,65 @@ static bool tree_path_may_cover(struct slice prefix, struct slice path)
     return route_path_matches(slice_of(path.data, prefix.size), path);
 }
 
+static bool tree_is_candidate(const struct route_node *other, const struct route_node *node,
+                              const struct route_node *last)
+{
+    return other != node && other->route.port == 0 && tree_host_covers(other, last);
+}
+
+const struct route_node *route_ancestors_next(struct route_ancestors *ancestors)
+{
+    const struct route_node *node = ancestors->node;
+    const struct route_node *last = ancestors->last ? ancestors->last : node;
+
+    if (last->route.is_public || node->route.port > 0)
+        return NULL;
+    while (ancestors->next < ancestors->tree->count) {
+        const struct route_node *other = &ancestors->tree->nodes[ancestors->next++];
+
+        if (!tree_is_candidate(other, node, last) || !tree_path_may_cover(other->path, node->path))
+            continue;
+        if (route_path_matches(other->path, node->path))
+            ancestors->last = other;
+        return other;
+    }
+    return NULL;
+}
+
 static void tree_take(struct route_node *node, const struct route_node *other, enum route_rule rule)
 {
-    if (!node->from[rule] && !route_has_rule(&node->route, rule) &&
+    if (!node->from[rule] && (rule == ROUTE_RULE_DENY || !route_has_rule(&node->route, rule)) &&
         route_has_rule(&other->route, rule))
         node->from[rule] = other;
 }
 
 /* The redirect to HTTPS belongs to a host, so it also comes from routes for other paths. */
-static void tree_link(const struct route_tree *tree, struct route_node *node)
+static void tree_link_https(const struct route_tree *tree, struct route_node *node)
 {
     const struct route_node *last = node; /* the farthest ancestor so far */
-    bool inherits_access = !node->route.is_public;
-    bool inherits_https = !tree_serves_plain_http(&node->route);
 
+    if (tree_serves_plain_http(&node->route))
+        return;
     array_each (const struct route_node, other, tree->nodes, tree->count) {
-        if (other == node || other->route.port > 0 || !tree_host_covers(other, last))
+        if (!tree_is_candidate(other, node, last))
             continue;
-        inherits_https &= last->path.size > 1 || !tree_serves_plain_http(&last->route);
-        if (inherits_https)
-            tree_take(node, other, ROUTE_RULE_HTTPS);
-        if (!tree_path_may_cover(other->path, node->path))
-            continue;
-        for (enum route_rule rule = 0; inherits_access && rule < ROUTE_RULE_HTTPS; rule++)
-            tree_take(node, other, rule);
-        if (route_path_matches(other->path, node->path)) {
-            inherits_access &= !other->route.is_public;
+        if (last->path.size <= 1 && tree_serves_plain_http(&last->route))
+            return;
+        tree_take(node, other, ROUTE_RULE_HTTPS);
+        if (route_path_matches(other->path, node->path))
             last = other;
-        }
     }
+}
+
+static void tree_link(const struct route_tree *tree, struct route_node *node)
+{
+    struct route_ancestors ancestors = {.tree = tree, .node = node};
+    const struct route_node *other;
+
+    while ((other = route_ancestors_next(&ancestors)))
+        for (enum route_rule rule = 0; rule < ROUTE_RULE_HTTPS; rule++)
+            tree_take(node, other, rule);
+    tree_link_https(tree, node);
 }
 
 /* --- the tree */
@@ -174,7 +204,7 @@ struct route route_inherit(const struct route_node *node)
     }
     if (from[ROUTE_RULE_ALLOW])
         route.allow = from[ROUTE_RULE_ALLOW]->route.allow;
-    if (from[ROUTE_RULE_DENY])
+    if (from[ROUTE_RULE_DENY] && route.deny.size == 0) /* route_ancestors_next finds all lists */
         route.deny = from[ROUTE_RULE_DENY]->route.deny;
     if (from[ROUTE_RULE_HTTPS]) {
         route.redirects_to_https = true;
