@@ -257,6 +257,8 @@ static bool column_is_misread(const struct sql_plan *plan, const struct sql_colu
 {
     bool is_in_hash = column->seen & SEEN_IN_HASH;
 
+    if ((column->seen & SEEN_OTHER_NUMBER) && (column->uses & USE_NUMBER) && !column->is_key)
+        return true;
     if (!(column->seen & (SEEN_IN_HASH | SEEN_QUOTED)))
         return false;
     if (!is_in_hash && !sql_converts_strings(column))

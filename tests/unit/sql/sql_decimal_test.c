@@ -196,6 +196,18 @@ TEST(test_numbers_amounts_and_identifiers_beside_strings)
     sql_fixture_close(&fixture);
 }
 
+TEST(test_codes_without_any_plain_number)
+{
+    sql_fixture_open(&fixture);
+    sql_fixture_put(&fixture, "t", "a", "{\"zip\":\"01231\"}");
+    sql_fixture_put(&fixture, "t", "b", "{\"zip\":\"02232\"}");
+    expect("SELECT zip FROM t WHERE zip > 2000", "unclear");
+    expect("SELECT zip FROM t WHERE zip = 01231", "unclear");
+    expect("SELECT zip FROM t WHERE zip + 0 > 2000", "[['02232']]");
+    expect("SELECT zip FROM t WHERE zip > '02000'", "[['02232']]");
+    sql_fixture_close(&fixture);
+}
+
 TEST(test_a_stream_allows_for_strings_that_it_has_not_met_yet)
 {
     char key[16], text[300];
