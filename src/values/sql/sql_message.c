@@ -322,6 +322,9 @@ static bool column_needs_checks(const struct sql_column *column, unsigned seen)
 
     if (column->is_key)
         return false;
+    if ((column->uses & USE_DEFAULT) && (seen & SEEN_BLANK) &&
+        (!(seen & SEEN_WORDS) || (seen & SEEN_STRINGS)))
+        return true;
     if (seen & SEEN_WORDS)
         return (calculates && (seen & (SEEN_STRINGS | SEEN_AMOUNT))) ||
                (compares && (seen & SEEN_STRINGS));
@@ -346,10 +349,11 @@ static bool column_rewrite(const struct sql_plan *plan, struct sql_column *colum
                            bool is_last_chance)
 {
     /* The plan of a stream cannot change later, so it must allow for any document. */
-    unsigned seen = column->seen | (is_last_chance && !column->is_key &&
-                                            (column->uses & (USE_NUMBER | USE_ARITHMETIC))
-                                        ? SEEN_STRINGS | SEEN_LOSSY | SEEN_BLANK
-                                        : 0);
+    unsigned seen =
+        column->seen | (is_last_chance && !column->is_key &&
+                                (column->uses & (USE_NUMBER | USE_ARITHMETIC | USE_DEFAULT))
+                            ? SEEN_STRINGS | SEEN_LOSSY | SEEN_BLANK
+                            : 0);
     bool is_paired = column->is_paired || column_needs_pairs(column, seen);
     bool is_numeric = column->is_numeric || is_paired || column_needs_checks(column, seen);
 

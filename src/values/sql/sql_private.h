@@ -97,6 +97,7 @@ enum {
     USE_DEFINES_DIGITS = 32768, /* defines it as an expression that may yield digits as text */
     USE_EXTREME = 65536,        /* passes it to min or max */
     USE_PRESENCE = 131072,      /* counts it, or casts it to a number */
+    USE_DEFAULT = 262144,       /* gives it a number as its default, as in coalesce(x, 0) */
 };
 
 #define NEEDS_NUMBER (USE_NUMBER | USE_EXPRESSION | USE_ORDER)
@@ -155,8 +156,8 @@ static inline bool sql_needs_text(const struct sql_column *column)
 static inline bool sql_keeps_text(const struct sql_column *column)
 {
     return sql_needs_text(column) || (column->uses & USE_EQUALS_TEXT) ||
-           !(column->uses &
-             ~(uint32_t)(USE_RETURNED | USE_WORDS | USE_DEFINES_DIGITS | USE_PRESENCE));
+           !(column->uses & ~(uint32_t)(USE_RETURNED | USE_WORDS | USE_DEFINES_DIGITS |
+                                        USE_PRESENCE | USE_DEFAULT));
 }
 
 /* Returns whether other strings than those in hashes are read as numbers too. They may be text on
@@ -515,6 +516,8 @@ bool sql_usage_compares(const struct sql_text *text, const char *a, const char *
 /* Returns USE_CHARACTERS or USE_ARITHMETIC if SQLite converts the operand between two tokens to
  * text or to a number, and otherwise 0. */
 unsigned sql_usage_conversion(const struct sql_token *before, const struct sql_token *after);
+/* Returns whether `open` is the parenthesis of a coalesce or ifnull that ends with a number. */
+bool sql_usage_has_default(const struct sql_token *open);
 /* Returns whether the subquery that begins at the parenthesis `open` is a table. */
 bool sql_usage_is_table(const struct sql_token *open);
 

@@ -148,6 +148,8 @@ static bool flow_leave_call(struct rewriter *rewriter, struct flow *flow,
     }
     if (is_extreme)
         flow_skip_blank(rewriter, flow, WRAP_CHECK);
+    if (sql_usage_has_default(open))
+        flow_skip_blank(rewriter, flow, WRAP_FILLED);
     if ((is_extreme && !is_only) || (is_first && sql_token_is(call, "nullif") &&
                                      (after[1].kind != TOKEN_STRING || after[1].name.size > 0))) {
         flow_wrap(rewriter, flow, WRAP_NUMBER);

@@ -262,6 +262,21 @@ struct mention {
     bool is_consumed; /* its value goes no further than the operator or function next to it */
 };
 
+bool sql_usage_has_default(const struct sql_token *open)
+{
+    const struct sql_token *last;
+
+    if (!sql_token_is(open - 1, "coalesce ifnull"))
+        return false;
+    for (last = usage_skip_call(open - 1) - 1; sql_token_is(last, ")");)
+        last--;
+    if (last->kind != TOKEN_NUMBER)
+        return false;
+    for (last--; last > open && sql_token_is(last, "( - +");)
+        last--;
+    return sql_token_is(last, ",") && last->open == open;
+}
+
 /* Extends a mention to the enclosing parentheses or call, if that can have the same value. */
 static bool mention_widen(struct mention *mention)
 {
@@ -284,6 +299,7 @@ static bool mention_widen(struct mention *mention)
         is_call = false;
     else if (!sql_token_is(open - 1, is_first ? "coalesce ifnull" : "coalesce ifnull iif"))
         return false;
+    mention->uses |= sql_usage_has_default(open) ? USE_DEFAULT : 0;
     while (close->depth > open->depth)
         close++;
     mention->before = open - 1 - is_call;
@@ -647,7 +663,8 @@ static unsigned usage_of_name(const struct sql_table *table, struct slice name)
 static void usage_pass(struct sql_column *column, unsigned uses)
 {
     unsigned kept = USE_NUMBER | USE_EXPRESSION | USE_ORDER | USE_NEAR_TEXT | USE_ARITHMETIC |
-                    USE_CHARACTERS | USE_UNKNOWN | USE_RETURNED | USE_EXTREME | USE_PRESENCE;
+                    USE_CHARACTERS | USE_UNKNOWN | USE_RETURNED | USE_EXTREME | USE_PRESENCE |
+                    USE_DEFAULT;
 
     column->uses |= uses & (USE_EXPRESSION | USE_UNKNOWN) ? USE_INDIRECT : 0;
     usage_add(column,

@@ -76,6 +76,13 @@ static const char *const CASES[][2] = {
     {"SELECT price FROM t WHERE price IN (25, 300, 7) ORDER BY key", "[['25'],['300.00']]"},
     {"SELECT key FROM t WHERE price = '' OR price > 100 ORDER BY key", "[['c'],['d']]"},
     {"SELECT price + 1 FROM t WHERE key = 'd'", "[[null]]"},
+    {"SELECT coalesce(price, 0) FROM t WHERE key > 'b' ORDER BY key", "[['300.00'],[0],['9.50']]"},
+    {"SELECT ifnull(price, -1), price FROM t WHERE key = 'd'", "[[-1,'']]"},
+    {"SELECT coalesce(p, 0) FROM (SELECT key, price p FROM t) WHERE key = 'd'", "[[0]]"},
+    {"SELECT coalesce(price, 0) FROM t ORDER BY 1 LIMIT 2", "[[0],['9.50']]"},
+    {"SELECT key FROM t WHERE coalesce(price, 0) = 0", "[['d']]"},
+    {"SELECT coalesce(note, 0) FROM t WHERE key IN ('b', 'c', 'd') ORDER BY key",
+     "[['unknown'],['9'],[0]]"},
     /* Codes are text. */
     {"SELECT zip FROM t ORDER BY zip", "[[''],['01234'],['09999'],['10115'],['80331']]"},
     {"SELECT min(zip), max(zip), count(zip) FROM t", "[['01234','80331',4]]"},
