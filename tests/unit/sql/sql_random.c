@@ -62,10 +62,10 @@ static struct slice pick(const char *list)
 
 /* --- documents */
 
-/* No string is a plain decimal or empty, because unlike SQLite we read those as numbers or as NULL.
- * sql_decimal_test.c covers them. */
+/* No string is a number or empty, because unlike SQLite we read those as numbers or as NULL, or
+ * refuse to compare them. sql_decimal_test.c covers them. */
 #define MIXED                                                                                      \
-    "1;1.0;2;-3;0;2.5;1e2;-0.125;true;false;null;\"01\";\" \";\"a\";\"A\";\"2.5x\";\"é\";"         \
+    "1;1.0;2;-3;0;2.5;1e2;-0.125;true;false;null;\"01x\";\" \";\"a\";\"A\";\"2.5x\";\"é\";"        \
     "\"\\u00e9\";"                                                                                 \
     "\"it's\";\"a\\\"b\\\\c\\n\";\"\\ud83d\\ude00\";9007199254740992;9007199254740993;[1, \"a\"];" \
     "9007199254740992.0;-9223372036854775807;1.8446744073709552e19;{ \"x\" : [ ] }"
@@ -76,10 +76,10 @@ static const struct {
     {"a", MIXED},
     {"b", MIXED},
     {"i", "0;1;2;3;-1;7;null"},
-    {"n", "1;1.0;2;0.25;-7.5;1000;40;true;null;\"+3\";\"x\";\".5\""},
+    {"n", "1;1.0;2;0.25;-7.5;1000;40;true;null;\"+3x\";\"x\";\".5x\""},
     {"r", "0.1;0.7;3.14159;-2.2;1e-3;123.456;5"},
     {"big", "9007199254740993;9007199254740995;36028797018963969;1"},
-    {"s", "\"a\";\"A\";\"b\";\"B \";\"ab\";\"日本\";\"010\";\"09\";\"%_\";\" \";\"--\";null"},
+    {"s", "\"a\";\"A\";\"b\";\"B \";\"ab\";\"日本\";\"010x\";\"09x\";\"%_\";\" \";\"--\";null"},
     {"o", "{\"x\":1};{\"x\": \"a\", \"y\": [1, 2]};{\"x\":{\"z\":null}};[3,4.5];{};null"},
     {"größe", "1;2;\"L\""},
     {"order", "1;2;3"},
@@ -92,7 +92,7 @@ void sql_random_document(char text[TEXT_MAX], bool is_complete)
     unsigned first = sql_random_below(COUNT(FIELDS));
 
     if (!is_complete && chance(8)) {
-        struct slice value = pick("plain text;017;[1,2];{\"a\":1;{};\"a\"");
+        struct slice value = pick("plain text;017x;[1,2];{\"a\":1;{};\"a\"");
 
         text_add(text, "%.*s", SHOW(value));
         return;
