@@ -182,17 +182,34 @@ static void decimal_check(sqlite3_context *context, int, sqlite3_value **values)
         sqlite3_result_value(context, values[0]);
 }
 
+/* "#plain"(x) returns a value from JSON, and fails if that is a number in a string. */
+static void decimal_plain(sqlite3_context *context, int, sqlite3_value **values)
+{
+    struct sql_cell cell = sql_cell_of(values[0]);
+    char message[256];
+
+    if (!(sql_cell_seen(&cell) & (SEEN_DIGITS | SEEN_OTHER_NUMBER))) {
+        sqlite3_result_value(context, values[0]);
+        return;
+    }
+    sqlite3_snprintf(sizeof(message), message,
+                     "->>, json_extract or json_each returns the string '%.*s', and it is unclear "
+                     "whether to compare it as a number or as text; append + 0 for the number, or "
+                     "|| '' for the text",
+                     (int)(cell.bytes.size < QUOTED_MAX ? cell.bytes.size : QUOTED_MAX),
+                     cell.bytes.data);
+    sqlite3_result_error(context, message, -1);
+}
+
 int sql_decimal_register(sqlite3 *db)
 {
     static const struct {
         const char *name;
         int arguments;
         sql_function *call;
-    } FUNCTIONS[] = {{"#pair", 1, decimal_pair},
-                     {"#stored", 1, decimal_stored},
-                     {"#number", 1, decimal_number},
-                     {"#rank", 2, decimal_rank},
-                     {"#check", 2, decimal_check}};
+    } FUNCTIONS[] = {{"#pair", 1, decimal_pair},     {"#stored", 1, decimal_stored},
+                     {"#number", 1, decimal_number}, {"#plain", 1, decimal_plain},
+                     {"#rank", 2, decimal_rank},     {"#check", 2, decimal_check}};
     int code = SQLITE_OK;
 
     for (size_t i = 0; code == SQLITE_OK && i < SQL_COUNT(FUNCTIONS); i++)

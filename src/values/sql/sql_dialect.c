@@ -9,7 +9,7 @@
 #include "hash.h"
 #include "sql_sqlite.h"
 
-#define DIALECT_REVISION 5u /* raise it whenever the same map can give another output */
+#define DIALECT_REVISION 6u /* raise it whenever the same map can give another output */
 
 uint64_t sql_dialect_version(void)
 {
@@ -36,7 +36,7 @@ bool sql_dialect_has(const char *function)
         "sqlite_source_id sqlite_version sqrt strftime substr substring subtype sum tan tanh time "
         "total total_changes trim trunc typeof unicode unixepoch unlikely upper zeroblob "
         /* sql_decimal.c */
-        "#check #number #pair #rank #stored "
+        "#check #number #pair #plain #rank #stored "
         /* sql_stats.c and sql_sum.c */
         "median moments moments_merge percentile stddev stddev_merge stddev_pop stddev_pop_merge "
         "total_merge variance variance_merge variance_pop variance_pop_merge";

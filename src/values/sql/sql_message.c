@@ -372,10 +372,11 @@ static bool column_refuse(const struct sql_table *table, const struct sql_column
         (void)snprintf(error->hint, sizeof(error->hint),
                        "write value || '' for the stored text, or value + 0 for the number");
     else
-        (void)snprintf(error->hint, sizeof(error->hint),
-                       "write value ->> '$.\"%.32s\"' for the stored text; for the number, write "
-                       "\"%.32s\" + 0 and compare it with numbers without quotes",
-                       sql_column_field(column).data, column->name);
+        (void)snprintf(
+            error->hint, sizeof(error->hint),
+            "write value ->> '$.\"%.32s\"' || '' for the stored text; for the number, write "
+            "\"%.32s\" + 0 and compare it with numbers without quotes",
+            sql_column_field(column).data, column->name);
     return sql_fail(error, STATUS_BAD,
                     "%s.%s has numbers in %s, and it is unclear whether the statement means them "
                     "as numbers or as text",

@@ -588,8 +588,8 @@ bool sql_split_knows(const char *aggregate);
 
 /* Returns whether the statement can be rewritten for a column, and sets its `is_checked`. */
 bool sql_rewrite_fits(const struct sql_plan *plan, struct sql_column *column);
-/* Sets `run` and `run_reduce` for the columns with `is_numeric`. Returns false if memory runs out.
- */
+/* Sets `run` and `run_reduce` for the columns with `is_numeric`, and for the values from JSON that
+ * are sorted or compared. Returns false if memory runs out. */
 bool sql_rewrite(struct sql_plan *plan) MUST_USE;
 
 /* --- sql_lookup.c */

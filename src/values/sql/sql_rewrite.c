@@ -9,7 +9,10 @@
  *   SELECT v, "#stored"(v) || '%' FROM t WHERE "#number"(v) = 1
  *
  * Those functions return other values unchanged, so a name that means something else in another
- * scope does no harm. */
+ * scope does no harm.
+ *
+ * A separate pass follows the results of ->>, json_extract and json_each in the same way. It wraps
+ * those that are sorted or compared in "#plain", and inserts nothing else. */
 #include "sql_private.h"
 
 #define MENTIONS_MAX 1000u /* each one may take a pass over the statement */
@@ -21,12 +24,22 @@
     "json_insert json_replace json_group_array json_group_object"
 
 /* The functions around an expression, from the outermost to the innermost. */
-enum wrap { WRAP_STORED, WRAP_NUMBER, WRAP_RANK, WRAP_PAIR, WRAP_CHECK, WRAP_FILLED, WRAPS };
+enum wrap {
+    WRAP_PLAIN,
+    WRAP_STORED,
+    WRAP_NUMBER,
+    WRAP_RANK,
+    WRAP_PAIR,
+    WRAP_CHECK,
+    WRAP_FILLED,
+    WRAPS
+};
 
 /* What is inserted at one token. No two wrapped expressions begin or end at the same token. */
 struct mark {
     bool is_followed, is_done;    /* the token is a name that may have a value of the column */
     uint8_t opens, closes;        /* bits of enum wrap, before and after the token */
+    bool needs_alias;             /* the name is a result column that "#plain" would rename */
     const struct sql_token *name; /* for the error messages of the functions that close here */
 };
 
@@ -37,13 +50,15 @@ struct rewriter {
     bool has_pairs, has_checks;      /* some column is paired; "#check" has been inserted */
     bool is_unfit;                   /* a value goes where it cannot be followed */
     bool sorts_by_alias;             /* or by position, so that "#rank" cannot be inserted */
+    bool follows_json, has_plain;    /* this is the pass for JSON; it has inserted "#plain" */
 };
 
 /* An expression that has the value of a name. */
 struct flow {
     const struct sql_token *name, *first, *last;
-    bool is_mixed;  /* it may have another value instead, as from coalesce */
-    bool is_number; /* it has been converted, so that its stored text is lost */
+    const struct sql_token *origin; /* the first token of the expression that ends with `name` */
+    bool is_mixed;                  /* it may have another value instead, as from coalesce */
+    bool is_number;                 /* it has been converted, so that its stored text is lost */
 };
 
 static struct mark *rewriter_mark(const struct rewriter *rewriter, const struct sql_token *token)
@@ -95,12 +110,25 @@ static const struct sql_token *rewrite_case(const struct sql_token *token, int s
 
 static struct flow flow_at(const struct sql_token *name)
 {
-    return (struct flow){
-        .name = name, .first = name - (sql_token_is(name - 1, ".") ? 2 : 0), .last = name};
+    const struct sql_token *first = name - (sql_token_is(name - 1, ".") ? 2 : 0);
+
+    return (struct flow){.name = name, .first = first, .last = name, .origin = first};
+}
+
+/* In the pass for JSON, makes the origin of a flow fail if it is a number in a string. */
+static void flow_require_plain(struct rewriter *rewriter, const struct flow *flow)
+{
+    if (!rewriter->follows_json)
+        return;
+    rewriter_mark(rewriter, flow->origin)->opens |= 1u << WRAP_PLAIN;
+    rewriter_mark(rewriter, flow->name)->closes |= 1u << WRAP_PLAIN;
+    rewriter->has_plain = true;
 }
 
 static void flow_wrap(struct rewriter *rewriter, const struct flow *flow, enum wrap wrap)
 {
+    if (rewriter->follows_json)
+        return;
     rewriter_mark(rewriter, flow->first)->opens |= (uint8_t)(1u << wrap);
     rewriter_mark(rewriter, flow->last)->closes |= (uint8_t)(1u << wrap);
     rewriter_mark(rewriter, flow->last)->name = flow->name;
@@ -146,8 +174,10 @@ static bool flow_leave_call(struct rewriter *rewriter, struct flow *flow,
         flow_extend(rewriter, flow, open, after, false);
         return true;
     }
-    if (is_extreme)
+    if (is_extreme) {
         flow_skip_blank(rewriter, flow, WRAP_CHECK);
+        flow_require_plain(rewriter, flow);
+    }
     if (sql_usage_has_default(open))
         flow_skip_blank(rewriter, flow, WRAP_FILLED);
     if ((is_extreme && !is_only) || (is_first && sql_token_is(call, "nullif") &&
@@ -235,6 +265,31 @@ static void rewriter_follow_list(struct rewriter *rewriter, const struct sql_tok
         rewriter_follow(rewriter, name->name);
 }
 
+/* Returns whether the ORDER BY of a SELECT has the position or the alias of a result column. */
+static bool flow_is_sorted_result(const struct flow *flow, const struct sql_token *select)
+{
+    const struct sql_token *alias = flow_alias(flow), *term = rewrite_find(select, 1, "order");
+    unsigned position = 1;
+    bool follows_star = false;
+
+    for (const struct sql_token *token = select; term && token < flow->first; token++) {
+        position += token->depth == select->depth && sql_token_is(token, ",");
+        follows_star |= token->depth == select->depth && sql_token_is_star(token);
+    }
+    for (; term && !sql_token_is(term, "limit"); term = rewrite_find(term + 1, 1, ", limit")) {
+        const struct sql_token *token = term + 1 + sql_token_is(term, "order");
+
+        if (token[1].kind != TOKEN_END &&
+            !sql_token_is(token + 1, ", ) asc desc nulls collate limit"))
+            continue;
+        if (token->kind != TOKEN_NUMBER ? alias && sql_tokens_name(token, token + 1, alias->name)
+            : follows_star              ? sql_real(token->text) >= position
+                                        : sql_real(token->text) == position)
+            return true;
+    }
+    return false;
+}
+
 /* Handles a flow that is a result column. Returns whether it continues as a scalar subquery. */
 static bool flow_select(struct rewriter *rewriter, struct flow *flow,
                         const struct sql_token *select)
@@ -246,6 +301,12 @@ static bool flow_select(struct rewriter *rewriter, struct flow *flow,
     if (alias) {
         rewriter_follow(rewriter, alias->name);
         rewriter_mark(rewriter, alias)->is_done = true;
+    }
+    if (rewriter->follows_json && flow_is_sorted_result(flow, select)) {
+        flow_require_plain(rewriter, flow);
+        rewriter_mark(rewriter, flow->name)->needs_alias =
+            !alias && flow->last == flow->name && flow->first == flow_at(flow->name).first &&
+            sql_token_is_name(flow->name) && !sql_token_is(after, "collate");
     }
     if (is_operand && sql_token_is(open - 1, "in exists")) {
         flow_wrap(rewriter, flow, WRAP_NUMBER);
@@ -286,6 +347,8 @@ static void flow_sort(struct rewriter *rewriter, const struct flow *flow,
         rewriter->sorts_by_alias = true;
         return;
     }
+    if (!rewrite_find(order, -1, COMPOUND)) /* there a term must match a result column */
+        flow_require_plain(rewriter, flow);
     if (flow->is_mixed)
         flow_skip_blank(rewriter, flow, WRAP_FILLED);
     flow_wrap(rewriter, flow, WRAP_RANK);
@@ -320,6 +383,22 @@ static bool flow_equals_strings(const struct flow *flow)
     return sql_token_is(token, ")");
 }
 
+/* Returns whether =, <> or IN compares a flow with a number. */
+static bool flow_equals_number(const struct flow *flow)
+{
+    const struct sql_token *token = flow->last + 1;
+
+    if (sql_token_is(flow->first - 1, "=") && flow->first[-2].kind == TOKEN_NUMBER)
+        return true;
+    while (sql_token_is(token, "= ! < > not in"))
+        token++;
+    if (token == flow->last + 1)
+        return false;
+    while (sql_token_is(token, "( -"))
+        token++;
+    return token->kind == TOKEN_NUMBER;
+}
+
 /* Returns whether a flow is one of the names in `a = b`. A join needs them without functions to use
  * a hash table, and may mean either their numbers or their texts. */
 static bool flow_is_joined(const struct flow *flow)
@@ -350,6 +429,8 @@ static void flow_consume(struct rewriter *rewriter, const struct flow *flow)
         flow_wrap(rewriter, flow, WRAP_STORED);
         return;
     }
+    if (!use && (other || flow_equals_number(flow)))
+        flow_require_plain(rewriter, flow);
     if (use == USE_ARITHMETIC || other)
         flow_skip_blank(rewriter, flow, WRAP_CHECK);
     else if (sql_token_is(call, "count cast"))
@@ -359,9 +440,8 @@ static void flow_consume(struct rewriter *rewriter, const struct flow *flow)
         flow_wrap(rewriter, flow, WRAP_NUMBER);
 }
 
-static void rewriter_mention(struct rewriter *rewriter, const struct sql_token *name)
+static void rewriter_trace(struct rewriter *rewriter, struct flow flow)
 {
-    struct flow flow = flow_at(name);
     const struct sql_token *clause;
 
     do {
@@ -428,7 +508,7 @@ static unsigned rewriter_pass(struct rewriter *rewriter)
         mark->is_done = true;
         count++;
         if (rewrite_is_mention(token))
-            rewriter_mention(rewriter, token);
+            rewriter_trace(rewriter, flow_at(token));
     }
     return count;
 }
@@ -445,6 +525,95 @@ static void rewriter_run(struct rewriter *rewriter)
             total += rewriter_pass(rewriter);
     } while (total > before && total <= MENTIONS_MAX);
     rewriter->is_unfit |= total > MENTIONS_MAX;
+}
+
+/* Returns the first token of a chain of ->, ->> and || that ends with the token `last`. */
+static const struct sql_token *rewrite_chain(const struct sql_token *last)
+{
+    for (;;) {
+        const struct sql_token *first = flow_at(last).first;
+
+        if (sql_token_is(last, ")")) {
+            first = sql_token_is(last - 1, "(") ? last - 1 : last[-1].open;
+            first -=
+                first[-1].kind == TOKEN_WORD &&
+                !sql_token_is(first - 1, "select distinct all on where having and or not by "
+                                         "when then else between case is like glob limit from");
+        } else if (sql_token_is(last, "end")) {
+            first = rewrite_case(last - 1, -1);
+        }
+        if (first < last && sql_token_is(first, "over filter") && !sql_token_is(first + 1, "."))
+            last = first - 1;
+        else if (sql_token_is(first - 1, "over collate"))
+            last = first - 2;
+        else if (sql_token_is(first - 1, ">") && sql_token_is(first - 2, ">") &&
+                 sql_token_is(first - 3, "-"))
+            last = first - 4;
+        else if ((sql_token_is(first - 1, ">") && sql_token_is(first - 2, "-")) ||
+                 (sql_token_is(first - 1, "|") && sql_token_is(first - 2, "|")))
+            last = first - 3;
+        else
+            return first;
+    }
+}
+
+/* Returns the flow of the ->> or json_extract at a token. It has no `name` if there is none, or if
+ * another such operator takes its result. */
+static struct flow flow_of_json(const struct sql_token *token)
+{
+    const struct sql_token *first = token, *last;
+
+    if (sql_token_is(token, "json_extract") && sql_token_is(token + 1, "(")) {
+        last = rewrite_close(token + 1);
+    } else if (sql_token_is(token, "-") && sql_token_is(token + 1, ">") &&
+               sql_token_is(token + 2, ">")) {
+        last = token + 3 + sql_token_is(token + 3, "-");
+        last += sql_token_is(last + 1, ".")
+                    ? 2
+                    : sql_token_is_name(last) && sql_token_is(last + 1, "(");
+        last = sql_token_is(last, "(") ? rewrite_close(last) : last;
+        first = NULL;
+    } else {
+        return (struct flow){};
+    }
+    if (sql_token_is(last + 1, "- |") || sql_token_is(last, "case"))
+        return (struct flow){};
+    first = first ?: rewrite_chain(token - 1);
+    return (struct flow){.name = last, .first = first, .last = last, .origin = first};
+}
+
+/* Runs the pass for JSON, and keeps only the calls that it has inserted. */
+static void rewriter_run_json(struct rewriter *rewriter)
+{
+    bool has_rows = false;
+    unsigned count = 0;
+
+    rewriter->follows_json = true;
+    for (rewriter->current = 0; rewriter->current < 2; rewriter->current++) {
+        const struct sql_text *text = rewriter->texts[rewriter->current];
+
+        for (const struct sql_token *token = text->first; token < text->end && count < MENTIONS_MAX;
+             token++) {
+            struct flow flow = flow_of_json(token);
+
+            has_rows |= sql_token_is(token, "json_each json_tree") &&
+                        !(token->open && sql_list_at(token->open).size > 0);
+            if (!flow.name)
+                continue;
+            count++;
+            rewriter_trace(rewriter, flow);
+        }
+    }
+    if (has_rows) {
+        rewriter_follow(rewriter, slice_text("value"));
+        rewriter_follow(rewriter, slice_text("atom"));
+    }
+    if (has_rows || count > 0)
+        rewriter_run(rewriter);
+    for (unsigned i = 0; i < 2; i++)
+        for (ptrdiff_t at = 0; at < rewriter->texts[i]->end - rewriter->texts[i]->first; at++)
+            rewriter->marks[i][at].is_followed = rewriter->marks[i][at].is_done = false;
+    rewriter->follows_json = rewriter->is_unfit = false;
 }
 
 static bool rewriter_open(struct rewriter *rewriter, const struct sql_plan *plan)
@@ -496,8 +665,9 @@ static void rewriter_keep_name(const struct rewriter *rewriter, const struct sql
 
 static bool rewriter_write(struct rewriter *rewriter, unsigned index, struct sql_text *into)
 {
-    static const char *const OPENS[WRAPS] = {" \"#stored\"(", " \"#number\"(", " \"#rank\"(",
-                                             " \"#pair\"(",   " \"#check\"(",  " nullif("};
+    static const char *const OPENS[WRAPS] = {" \"#plain\"(", " \"#stored\"(", " \"#number\"(",
+                                             " \"#rank\"(",  " \"#pair\"(",   " \"#check\"(",
+                                             " nullif("};
     const struct sql_text *text = rewriter->texts[index];
     sqlite3_str *out = sqlite3_str_new(NULL);
     const char *copied = text->text;
@@ -521,7 +691,10 @@ static bool rewriter_write(struct rewriter *rewriter, unsigned index, struct sql
                                     mark->name->name.data);
             sqlite3_str_appendall(out, wrap == WRAP_FILLED ? ", '')" : ")");
         }
-        rewriter_keep_name(rewriter, token, out);
+        if (mark->needs_alias)
+            sqlite3_str_appendf(out, " AS \"%.*w\"", (int)token->name.size, token->name.data);
+        else
+            rewriter_keep_name(rewriter, token, out);
     }
     sql_text_close(into);
     is_ok = sqlite3_str_errcode(out) == SQLITE_OK &&
@@ -550,6 +723,8 @@ bool sql_rewrite(struct sql_plan *plan)
     struct rewriter rewriter;
     bool is_ok = rewriter_open(&rewriter, plan), is_needed = false;
 
+    if (is_ok)
+        rewriter_run_json(&rewriter);
     for (uint32_t i = 0; is_ok && i < plan->input_count; i++) {
         const struct sql_table *table = &plan->inputs[i].table;
 
@@ -560,8 +735,10 @@ bool sql_rewrite(struct sql_plan *plan)
             rewriter.has_pairs |= column->is_paired;
         }
     }
-    if (is_needed) {
+    if (is_needed)
         rewriter_run(&rewriter);
+    is_needed |= rewriter.has_plain;
+    if (is_needed) {
         is_ok = !rewriter.is_unfit && rewriter_write(&rewriter, 0, &plan->rewritten) &&
                 (!plan->is_map_reduce || rewriter_write(&rewriter, 1, &plan->rewritten_reduce));
     }

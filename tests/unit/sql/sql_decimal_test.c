@@ -215,6 +215,51 @@ TEST(test_codes_without_any_plain_number)
     sql_fixture_close(&fixture);
 }
 
+TEST(test_strings_from_json_functions)
+{
+    static const char *const REFUSED[] = {
+        "SELECT max(j.value) FROM t, json_each(list) j",
+        "SELECT j.value FROM t, json_each(list) j ORDER BY 1",
+        "SELECT j.value AS v FROM t, json_each(list) j ORDER BY t.key, v DESC",
+        "SELECT j.value FROM t, json_each(list) j ORDER BY j.value",
+        "SELECT j.value FROM t, json_each(list) j WHERE j.value > 50",
+        "SELECT j.value FROM t, json_each(list) j WHERE j.value = 9",
+        "SELECT (SELECT min(atom) FROM json_tree(list)) FROM t",
+        "SELECT max(v) FROM (SELECT j.value v FROM t, json_each(list) j)",
+        "SELECT max(value->>'price') FROM t",
+        "SELECT max(coalesce(json(t.value) -> 'list' ->> 0, 0)) FROM t",
+        "SELECT key FROM t WHERE 50 < json_extract(value, '$.price')",
+        "SELECT key, value ->> 'price' FROM t ORDER BY 2",
+        "SELECT rank() OVER (ORDER BY value ->> 'price') FROM t",
+        "{\"map\":\"SELECT list ->> 0 AS p FROM t\",\"reduce\":\"SELECT max(p) FROM map\"}"};
+
+    sql_fixture_open(&fixture);
+    sql_fixture_put(&fixture, "t", "a",
+                    "{\"price\":\"9\",\"n\":9,\"list\":[\"9\",\"10\"],\"tags\":[\"y\",\"x\"]}");
+    sql_fixture_put(&fixture, "t", "b", "{\"price\":\"100\",\"n\":100,\"list\":[\"100\"]}");
+    for (size_t i = 0; i < SQL_COUNT(REFUSED); i++)
+        expect(REFUSED[i], "append + 0 for the number");
+    expect("SELECT max(j.value + 0), max(j.value || '') FROM t, json_each(list) j", "[[100,'9']]");
+    expect("SELECT j.value FROM t, json_each(list) j ORDER BY j.value + 0",
+           "[['9'],['10'],['100']]");
+    expect("SELECT j.value FROM t, json_each(list) j WHERE j.value + 0 > 50", "[['100']]");
+    expect("SELECT j.value FROM t, json_each(list) j WHERE j.value = '9'", "[['9']]");
+    expect("SELECT j.value COLLATE NOCASE FROM t, json_each(tags) j ORDER BY 1", "[['x'],['y']]");
+    expect("SELECT json_group_array(n) FILTER (WHERE n > 9) OVER () ->> 0 > 50 FROM t",
+           "[[1],[1]]");
+    expect("SELECT max(list) OVER w ->> 0 > 50 FROM t WINDOW w AS ()", "append + 0");
+    expect("SELECT sum(j.value) FROM t, json_each(list) j", "[[119]]");
+    expect("SELECT max(value ->> 'price' + 0), max(value ->> 'price' || '') FROM t", "[[100,'9']]");
+    expect("SELECT key, value ->> 'price' FROM t ORDER BY 1", "[['a','9'],['b','100']]");
+    expect("SELECT max(value ->> 'n'), max(price) FROM t", "[[100,'100']]");
+    expect("SELECT value ->> 'n', count(*) FROM t GROUP BY 1 ORDER BY 1", "[[9,1],[100,1]]");
+    expect("SELECT value FROM (SELECT j.value FROM t, json_each(tags) j ORDER BY 1 LIMIT 1)",
+           "[['x']]");
+    expect("SELECT j.value FROM t, json_each(tags) j UNION SELECT 'z' ORDER BY j.value",
+           "[['x'],['y'],['z']]");
+    sql_fixture_close(&fixture);
+}
+
 TEST(test_a_stream_allows_for_strings_that_it_has_not_met_yet)
 {
     char key[16], text[300];

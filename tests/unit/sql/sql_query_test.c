@@ -251,7 +251,6 @@ static const char *const CASES[][2] = {
     {"SELECT 1 FROM users WHERE trim(age) IN (30, 31, 32)", "compares a number with text"},
     {"SELECT 1 FROM users WHERE age + 0 IN ('30', '31', '32')", "compares a number with text"},
     {"SELECT 1 FROM users GROUP BY city HAVING count(*) > '1'", "compares a number with text"},
-    {"SELECT 1 FROM orders WHERE value ->> 'sum' > 6", "compares a number with text"},
     {"SELECT 1 FROM users a JOIN users b ON a.age + 0 = trim(b.age)",
      "compares a number with text"},
     {"SELECT 1 FROM users WHERE value ->> 'age' > 35 OR CAST(trim(age) AS numeric) > 35", NULL},
@@ -326,6 +325,7 @@ TEST(test_mixed_types_and_hidden_aliases_cause_a_warning)
     for (size_t i = 0; i < SQL_COUNT(CASES); i++)
         expect_warning(CASES[i][0], CASES[i][1]);
     expect_error("SELECT expires - modified FROM users", STATUS_BAD, "not a plain number", "");
+    expect_error("SELECT 1 FROM orders WHERE value ->> 'sum' > 6", STATUS_BAD, "unclear", "");
     sql_fixture_close(&fixture);
 }
 
