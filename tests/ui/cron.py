@@ -1,5 +1,6 @@
 """The Cron view of the web UI."""
 
+import json
 import subprocess
 from collections.abc import Callable
 
@@ -25,7 +26,9 @@ def test_cron(browser: Browser, cluster: Cluster) -> None:
                 browser.see(text)
         finally:
             runner.kill()
-    ask(f"{url}/v1/kv/timers/.cron/%3Cb%3E.lock", "DELETE", None, {"If-Match": "*"})  # it expires
+    lock = f"{url}/v1/locks/timers/.cron/%3Cb%3E.lock"
+    token = json.loads(ask(lock)[2])["holders"][0]["token"]
+    ask(f"{lock}?token={token}", "DELETE")  # as if it had expired
     wait("the job is overdue", lambda: b"overdue" in subprocess.check_output([*tool, "list"]))
     browser.reload()
     browser.see("timers/<b> overdue")

@@ -12,7 +12,8 @@ static struct net *cluster_of(enum conflict_policy conflict)
     struct op op = net_op(OP_SPACE_PUT, "", NULL);
     char key[16];
 
-    op.space = (struct op_space){.settings = {.set = SPACE_CONFLICT, .conflict = (uint8_t)conflict}};
+    op.space =
+        (struct op_space){.settings = {.set = SPACE_CONFLICT, .conflict = (uint8_t)conflict}};
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     net_run(net, 3000);
     for (unsigned i = 0; i < FILLERS; i++) {
