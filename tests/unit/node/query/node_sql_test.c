@@ -278,14 +278,17 @@ TEST(test_an_index_follows_writes_and_is_dropped)
 TEST(test_an_index_lists_a_value_under_the_type_that_it_resembles)
 {
     struct net *net = net_indexed(3);
+    struct op ambiguous;
 
     (void)net_put(net, 2, "month", "{\"a\":\"09\"}");
     (void)net_put(net, 2, "paid", "{\"a\":false}");
     (void)net_put(net, 2, "y", "{\"a\":\"1\"}");
     assert_string_equal(rows(net, 1, LOOKUP), "[3]\n");
-    assert_string_equal(rows(net, 1, "SELECT count(*) FROM n WHERE a IN (9, '09', 0, 'false')"),
-                        "[2]\n");
-    assert_int_equal(net_metric(net, 1, METRIC_SQL_INDEX_LOOKUPS), 2);
+    assert_string_equal(rows(net, 1, "SELECT count(*) FROM n WHERE a = '09'"), "[1]\n");
+    assert_string_equal(rows(net, 1, "SELECT count(*) FROM n WHERE a IN (0, 'false')"), "[1]\n");
+    ambiguous = query("SELECT count(*) FROM n WHERE a = 9"); /* refused, as without an index */
+    assert_int_equal(net_do(net, 1, &ambiguous)->status, STATUS_BAD);
+    assert_int_equal(net_metric(net, 1, METRIC_SQL_INDEX_LOOKUPS), 4);
     assert_int_equal(entries(net, 2), 3 + 4);
     net_delete(net);
 }
