@@ -96,7 +96,7 @@ recorded() {
 # Starts one run as soon as a process is free. check counts all logs at the end.
 start() { # log program options...
     turn
-    "$2" --reached "${@:3}" >"$log/$1.log" 2>&1 &
+    "$2" --reached "${@:3}" >"$log/${1//\//-}.log" 2>&1 &
 }
 
 check() {
