@@ -20,8 +20,8 @@
 
 #define ERASE_PAGE 256u                     /* keys of a turn */
 #define ERASE_PLAN_PAGE 4096u               /* keys that are listed at once for the plan */
-#define ERASE_TURN_US INSTANT_MS(100)       /* so at most 2,560 a second: clients go on */
-#define ERASE_OPEN_MAX 16u                  /* keys in work at once */
+#define ERASE_TURN_US INSTANT_MS(100)       /* at most 2,560 keys a second, to spare clients */
+#define ERASE_OPEN_MAX 16u                  /* keys in flight */
 #define ERASE_AGAIN_US INSTANT_S(1)         /* after a page of which one failed */
 #define ERASE_HEAD_SIZE 34u                 /* before a key: two dots and its length */
 #define ERASE_PATIENCE_US INSTANT_S(600)    /* without any progress */
