@@ -74,11 +74,25 @@ void node_gather_end(struct node *node, struct node_task *task)
     gather_tell(node, task, place_partition_count(node->place), SLICE_NONE);
 }
 
+/* Returns the next partition to read. A namespace has rows only in the partitions of its class. */
+static uint32_t gather_next(struct node *node, const struct node_task *task)
+{
+    uint32_t next = place_partition_next(node->place, SCAN(task)->last);
+    uint32_t end = place_partition_count(node->place);
+    unsigned class, wanted;
+
+    if (next == end || task->op.ns.size == 0 || task->op.scan.is_degraded_only)
+        return next;
+    class = place_partition_class(node->place, next);
+    wanted = node_class(node, task->op.ns);
+    return class == wanted ? next : class < wanted ? place_class_first(node->place, wanted) : end;
+}
+
 /* A page of the present partition has come. */
 void node_gather(struct node *node, struct node_task *task, const struct quorum_output *done)
 {
     enum status status = gather_keep(task, done);
-    uint32_t next = place_partition_next(node->place, SCAN(task)->last);
+    uint32_t next = gather_next(node, task);
 
     ensure(task->op.kind == OP_SCAN && task->op.scan.is_onward);
     if (status == STATUS_FULL) {

@@ -340,3 +340,17 @@ TEST(test_full_disks_refuse_new_data_and_take_deletes)
     assert_int_equal(log_barrier(log.net, 0), 0);
     net_delete(log.net);
 }
+
+TEST(test_a_scan_of_another_namespace_skips_the_partitions_of_logs)
+{
+    struct log_net log = log_net(5);
+    struct node *node = log.net->peers[0].node;
+    struct op op = {.kind = OP_SCAN, .ns = slice_text("other"), .scan.is_onward = true};
+    uint64_t requests = node->serial;
+
+    op.scan.partition = place_class_first(node->place, 1) - 1;
+    assert_int_equal(net_do(log.net, 0, &op)->status, STATUS_OK);
+    assert_false(log.net->reply.is_truncated);
+    assert_in_range(node->serial - requests, 1, 2);
+    net_delete(log.net);
+}
