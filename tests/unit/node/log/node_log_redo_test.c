@@ -8,7 +8,8 @@
 #define MEMBERS 3000u
 
 /* Runs a command through a peer, and returns the start of its reply. */
-static const char *command(struct net *net, unsigned peer, const char *format, ...)
+[[gnu::format(printf, 3, 4)]] static const char *command(struct net *net, unsigned peer,
+                                                         const char *format, ...)
 {
     struct op op = {.kind = OP_UPDATE,
                     .kv = {.update = UPDATE_PROGRAM, .is_multi_row = true, .returns_value = true},
