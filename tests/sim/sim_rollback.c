@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "redis_program.h"
 #include "sim.h"
 
 #define STATES 3u
@@ -183,6 +184,31 @@ static void undo_check(struct sim *sim, unsigned space, unsigned state, uint64_t
     }
 }
 
+/* A Redis command in a `together` namespace gets its row later. A rollback must still see it, even
+ * if an earlier listing has already waited for the rows of the same time. */
+static void undo_check_recent_write(struct sim *sim)
+{
+    struct op list = undo_op(OP_LIST, 1, SET + 1), set = undo_op(OP_UPDATE, 1, SET + 1);
+    struct op rollback = undo_rollback(sim->state, 1, 0);
+    const struct slice words[] = {slice_text("SET"), slice_text("a"), slice_text("9")};
+    buffer_auto text = {.max = 1024};
+
+    ensure(program_put_head(
+               &text, &(struct program_head){.deletes_max = UINT32_MAX, .trace_us = UINT32_MAX}) &&
+           program_put_command(&text, PROGRAM_CALL, 0, words, 3));
+    set.kv.update = UPDATE_PROGRAM;
+    set.kv.is_multi_row = set.kv.returns_value = true;
+    set.kv.body = buffer_slice(&text);
+    (void)undo_do(sim, &rollback);
+    sim_run(sim, sim->now + INSTANT_S(1));
+    list.at = rollback.at = op_time_of(sim_wall_ms(sim, &sim->nodes[0]));
+    sim_run(sim, sim->now + INSTANT_S(1));
+    (void)undo_do(sim, &list);
+    (void)undo_do(sim, &set);
+    (void)undo_do(sim, &rollback);
+    undo_check(sim, 1, 0, 0);
+}
+
 static void undo_final(struct sim *sim)
 {
     struct undo *undo = sim->state;
@@ -199,6 +225,8 @@ static void undo_final(struct sim *sim)
             sim_fail(sim, "U10: a repeated rollback of %s changes keys", SPACES[space]);
         undo_check(sim, space, STATES - 1, undo->times[STATES - 1]);
     }
+    if (sim->plan.is_together)
+        undo_check_recent_write(sim);
 }
 
 static void undo_draw(uint64_t seed, struct sim_plan *plan)
