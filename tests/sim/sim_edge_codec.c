@@ -244,6 +244,9 @@ static enum front_outcome codec_http_outcome(struct front_client *client,
     if ((client->workload == &FRONT_LOCK || client->workload == &FRONT_ERASE) && status == 409 &&
         strstr(reply->body, "running a bulk deletion")) /* these clients compete for a peer's job */
         return FRONT_DONE;
+    if (status == 409 && !strcmp(client->front->sim->plan.profile, "all") &&
+        strstr(reply->body, "deletion was cancelled")) /* by its operator */
+        return FRONT_UNKNOWN;
     if (client->front->files && status == 409 && strstr(reply->body, "running a bulk deletion"))
         return FRONT_REFUSED;
     if (client->front->files_config && codec_is_files_error(reply))

@@ -72,14 +72,18 @@ sometimes() { # seeds
     done <"$here/sometimes.txt"
 }
 
+# Prints how often the runs of the profile all have exercised each feature.
+feature_counts() {
+    awk '$1 == "exercised" {sum[$2] += $3} END {for (name in sum) print name, sum[name]}' "$log"/release-all*.log
+}
+
 # Fails for each feature that the runs of the profile all have not exercised.
 exercised() {
-    local word name count seen=0
-    while read -r word name count; do
-        [ "$word" = exercised ] || continue
+    local name count seen=0
+    while read -r name count; do
         verdict "profile all never exercises $name" $((count == 0))
         seen=1
-    done <"$log/release-all.log"
+    done < <(feature_counts)
     verdict "profile all reports no features" $((!seen))
 }
 
@@ -125,6 +129,11 @@ check() {
         start "asan-$profile" "$asan" --profile "$profile" --seeds "41-$((41 + (scale - 1) / 10))"
     done
     wait
+    # Faults can keep one run from a feature. These seeds have the same parts as 32.
+    for seed in 48 52; do
+        [[ $(feature_counts)$'\n' != *$' 0\n'* ]] || start "release-all-$seed" "$release" --profile all --seed "$seed"
+        wait
+    done
     for file in "$log"/*.log; do
         count "$file" "$file"
     done
