@@ -220,8 +220,9 @@ void node_join_ask(struct node *node, uint64_t id8)
     (void)node_send_plain(node, id8, &join);
 }
 
-/* Our founding and that of a peer differ. True: they are one now. */
-static bool join_reconcile(struct node *node, struct slice bytes, uint64_t peer)
+/* Compares our founding record with that of a peer. Returns true if they are the same afterwards.
+ * `has_ours`: the peer has already had the chance to adopt ours. */
+static bool join_reconcile(struct node *node, struct slice bytes, uint64_t peer, bool has_ours)
 {
     struct founding_record theirs;
 
@@ -238,6 +239,10 @@ static bool join_reconcile(struct node *node, struct slice bytes, uint64_t peer)
         node_founding_adopt(node, &theirs); /* an empty cluster of one gives way */
         node_clock_doubt(node);
         return true;
+    }
+    if (!has_ours && !founding_precedes(&theirs, &node->founding)) {
+        node_join_ask(node, peer); /* its reply shows whether it gives way */
+        return false;
     }
     metric_add(&node->metrics, METRIC_INCIDENTS, 1);
     node_trace(node, TRACE_FOUNDING_CONFLICT, peer, 0, 0);
@@ -279,7 +284,7 @@ static void join_asked(struct node *node, struct node_link *link, const struct m
         return;
     }
     is_one = !node->is_founded || join->founding.size == 0 ||
-             join_reconcile(node, join->founding, link->peer);
+             join_reconcile(node, join->founding, link->peer, false);
     if (view)
         join_remember(node, view, join->record, &joined.joined);
     if (joined.joined.incarnation_seen != 0) /* that other process may be a twin */
@@ -310,7 +315,7 @@ static void join_answered(struct node *node, struct node_link *link,
         if (link->peer < node->self)
             node->state.join->is_new_smallest = false;
     }
-    if (join_reconcile(node, joined->founding, link->peer) &&
+    if (join_reconcile(node, joined->founding, link->peer, true) &&
         node_record_received(node, &from, joined->record, &id8) && node->is_founded) {
         if (!node->is_joined) {
             node_trace(node, TRACE_JOINED, link->peer, 0, 0);

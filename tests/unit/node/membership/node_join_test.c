@@ -186,6 +186,8 @@ TEST(test_an_empty_cluster_of_one_gives_way)
     net_run(net, 15000);
     assert_true(id_equal(&net->peers[1].node->founding.founder, node_self(net->peers[0].node)));
     assert_int_equal(node_place_state(net->peers[1].node), PLACE_ACTIVE);
+    assert_int_equal(net->traces[TRACE_FOUNDING_CONFLICT], 0);
+    assert_int_equal(net->peers[0].node->state.join->split_until, 0);
     net_delete(net);
 }
 
