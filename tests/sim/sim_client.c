@@ -159,8 +159,7 @@ static void client_check_read(struct sim *sim, const struct sim_client *client,
             sim_fail(sim, "D2: register %u returned number %u that nobody wrote", client->key,
                      number);
         if (!is_lone && client->is_floor_delete && number < client->floor &&
-            !sim_replace_was_unsure(sim, reg->begun[number]) && reg->kinds[number] == WRITE_ACKED &&
-            (value->etag == reg->etags[number] || sim->plan.is_blind))
+            !sim_replace_was_unsure(sim, reg->begun[number]) && reg->kinds[number] == WRITE_ACKED)
             sim_fail(sim, "D4: register %u shows %u, deleted by %u", client->key, number,
                      client->floor);
         newest = number > newest ? number : newest;

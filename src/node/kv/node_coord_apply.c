@@ -153,10 +153,10 @@ static enum status coord_replace(struct node *node, struct node_task *task,
             value.expires = CRDT_PURGED;
     }
     task->coord.dot = node_actor_dot(node, task, above);
-    status = context ? STATUS_OK : node_fence_replace(node, task, object, &value);
+    status =
+        crdt_object_write(object, context, task->coord.dot.actor, task->coord.dot.stamp, &value);
     if (status == STATUS_OK)
-        status = crdt_object_write(object, context, task->coord.dot.actor, task->coord.dot.stamp,
-                                   &value);
+        status = node_fence_replace(node, task, object);
     return status == STATUS_OK && node_op_is_purge(op)
                ? crdt_object_note_purge(object, task->coord.dot.stamp)
                : status;

@@ -13,12 +13,24 @@
 #define ATTEMPT_SIZE 24u
 #define ID_ACTOR_SHIFT 17 /* leaves 47 bits, so that the actor is not a reserved one */
 
+/* A counter or HyperLogLog also holds earlier writes, so its value must not be discarded. */
+#define MARKED_KINDS                                                                               \
+    (1u << CRDT_VALUE | 1u << CRDT_SET | 1u << CRDT_MAP | 1u << CRDT_FLAG | 1u << CRDT_REGISTER |  \
+     1u << CRDT_MVREGISTER)
+
+/* Returns whether a write replaces all values of its key, including those that it has not seen. */
+static bool fence_is_blind(const struct op *op)
+{
+    return op->kind != OP_UPDATE && op->kv.context.size == 0 && !op->kv.only_type &&
+           !(op->condition & CONDITION_MATCH);
+}
+
 /* --- the entry peer */
 
 void node_fence_begin(struct node *node, struct node_task *task, uint64_t timeout_us)
 {
     struct task_away *away = &task->away;
-    uint64_t from = away->abandoned.limit;
+    uint64_t from = away->abandoned.limit, actor;
     struct dot dot;
 
     away->attempt = (struct task_attempt){0};
@@ -28,7 +40,10 @@ void node_fence_begin(struct node *node, struct node_task *task, uint64_t timeou
         return;
     dot = node_actor_dot(node, task, 0);
     from = from > away->needed_stamp ? from : away->needed_stamp;
-    away->attempt.id = (struct dot){crdt_etag(dot.actor, 0) >> ID_ACTOR_SHIFT | 1, dot.stamp};
+    /* An id also abandons the earlier ids of its actor, so only blind writes can share one. */
+    actor = crdt_etag(dot.actor, fence_is_blind(&task->op) ? 0 : dot.stamp) >> ID_ACTOR_SHIFT | 1;
+    away->attempt.id =
+        (struct dot){away->abandoned.limit ? away->abandoned.id.actor : actor, dot.stamp};
     away->attempt.limit = (from > dot.stamp ? from : dot.stamp) + crdt_stamp_of(timeout_us / 1000);
 }
 
@@ -85,20 +100,31 @@ enum status node_fence_raise(const struct node_task *task, struct crdt_object *o
 }
 
 enum status node_fence_replace(struct node *node, const struct node_task *task,
-                               struct crdt_object *object, struct crdt_value *value)
+                               struct crdt_object *object)
 {
     const struct task_away *away = &task->away;
-    struct writer meta;
+    struct dot dot = task->coord.dot;
+    bool abandons = fence_is_blind(&task->op);
 
     if (!node_op_is_eventual_write(&task->op) || node_ballot_is_needed(&task->op))
         return STATUS_OK;
-    if (task->kind == TASK_OP && away->attempt.limit != 0 && value->kind == CRDT_VALUE) {
+    array_each (struct crdt_value, value, object->values, object->value_count) {
+        struct writer meta;
+
+        if (value->actor != dot.actor || value->stamp != dot.stamp ||
+            !(MARKED_KINDS >> value->kind & 1))
+            continue;
+        abandons = true;
+        if (task->kind != TASK_OP || away->attempt.limit == 0)
+            break;
         meta = effects_writer(node->fx, CRDT_ATTEMPT_MARK_SIZE + value->meta.size);
-        crdt_attempt_mark(away->attempt.id, task->coord.dot.actor, &meta);
+        crdt_attempt_mark(away->attempt.id, dot.actor, &meta);
         write_slice(&meta, crdt_copy_meta(value));
         value->meta = writer_done(&meta);
     }
-    return away->abandoned.limit != 0 ? crdt_object_abandon(object, away->abandoned.id) : STATUS_OK;
+    if (!abandons || away->abandoned.limit == 0)
+        return STATUS_OK;
+    return crdt_object_abandon(object, away->abandoned.id);
 }
 
 enum status node_fence_admits(struct node *node, struct node_task *task,

@@ -88,10 +88,10 @@ struct slice node_fence_encode(struct node *node, const struct node_task *task);
 void node_fence_decode(struct node_task *task, struct slice bytes);
 /* Stores the limit of the abandoned attempt, if any, in `object`. It fails like a merge. */
 enum status node_fence_raise(const struct node_task *task, struct crdt_object *object);
-/* Prepares a blind write of `value` under coord.dot: marks the value with its attempt, and makes
- * `object` discard the value of the abandoned one. It fails like a merge. */
+/* Marks the value that was just written under coord.dot with its attempt, and makes `object`
+ * discard the value of the abandoned one. It fails like a merge. */
 enum status node_fence_replace(struct node *node, const struct node_task *task,
-                               struct crdt_object *object, struct crdt_value *value);
+                               struct crdt_object *object);
 /* Checks the write that the task has applied to `object`. STALE: it must not be stored, because its
  * attempt may have been abandoned; away.needed_stamp is set. */
 enum status node_fence_admits(struct node *node, struct node_task *task,

@@ -336,6 +336,8 @@ enum status node_update_apply(struct node *node, struct node_task *task, struct 
                                  task->coord.dot.stamp, &(struct crdt_value){.kind = update.type});
     status = crdt_object_update(object, context, &task->coord.dot, &update,
                                 effects_alloc(node->fx, CRDT_UPDATE_ROOM));
+    if (status == STATUS_OK && task->coord.path_size == 0) /* other elements need the root */
+        status = node_fence_replace(node, task, object);
     return status == STATUS_OK && op->kind == OP_UPDATE && op->kv.ttl_ms > 0 &&
                    !task->coord.path_size
                ? update_end(node, task, object, 0)

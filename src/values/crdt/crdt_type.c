@@ -24,7 +24,8 @@ bool crdt_value_is_sound(const struct crdt_value *value, bool is_head)
 {
     if (value->kind == CRDT_VALUE)
         return true;
-    if (value->meta.size > 0 && value->actor != CRDT_ORDER_ACTOR &&
+    if (value->meta.size > (crdt_attempt_of(value).stamp ? CRDT_ATTEMPT_MARK_SIZE : 0) &&
+        value->actor != CRDT_ORDER_ACTOR &&
         !(value->kind == CRDT_TOMBSTONE && value->actor == CRDT_SHOWN_ACTOR))
         return false;
     switch (value->kind) {

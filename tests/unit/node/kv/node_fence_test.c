@@ -98,30 +98,86 @@ TEST(test_D11_a_frozen_delete_does_not_remove_a_later_put)
     fence_check(NULL, "newer");
 }
 
-/* The first coordinator has stored its value, and stalls before any other replica receives it. */
-TEST(test_D4_a_failover_replaces_the_value_of_its_first_attempt)
+/* The first coordinator stores its value, and stalls before any other replica receives it. Returns
+ * that coordinator. */
+static unsigned fence_store_twice(struct net *net, unsigned entry, const struct op *op)
 {
-    struct net *net = gc_formed(4);
-    unsigned owners[3], entry = fence_entry(net, owners), first = 0;
-    struct op put = net_op(OP_PUT, "k", "older");
-    ticket given;
+    ticket given = net_ask(net, entry, op);
+    unsigned first = 0;
 
-    assert_int_equal(net_put(net, entry, "k", "before")->status, STATUS_OK);
-    net_run(net, 100);
-    given = net_ask(net, entry, &put);
     while (gc_id(net, first) != fence_forwarded(net, entry)->away.to)
         first++;
-    for (unsigned i = 0; i < 3; i++)
-        net->cut[first][owners[i]] = net->cut[owners[i]][first] = owners[i] != first;
+    for (unsigned i = 0; i < net->count; i++)
+        net->cut[first][i] = i != first;
     net_run(net, 2);
     net->peers[first].sleeps_until = net->now + INSTANT_MS(FROZEN_MS);
     while (net->reply.ticket != given)
         net_run(net, 1);
     assert_int_equal(net->reply.status, STATUS_OK);
-    gc_delete(net, entry, "k");
+    return first;
+}
+
+static void fence_heal(struct net *net)
+{
     memset(net->cut, 0, sizeof(net->cut));
     net_run(net, 10000);
-    fence_expect(net, first, NULL);
+}
+
+TEST(test_D4_a_failover_replaces_the_value_of_its_first_attempt)
+{
+    for (int has_context = 0; has_context < 2; has_context++) {
+        struct net *net = gc_formed(4);
+        unsigned owners[3], entry = fence_entry(net, owners), first;
+        const struct net_reply before = *net_put(net, entry, "k", "before");
+        struct op put = net_op(OP_PUT, "k", "older");
+
+        net_run(net, 100);
+        put.kv.context = slice_of(before.context, has_context ? before.context_size : 0);
+        first = fence_store_twice(net, entry, &put);
+        gc_delete(net, entry, "k");
+        fence_heal(net);
+        fence_expect(net, first, NULL);
+        net_delete(net);
+    }
+}
+
+TEST(test_D4_a_set_member_that_was_added_twice_is_removed_once)
+{
+    static const uint8_t member[] = {'k', 0, TYPE_SET, 'm'};
+    struct net *net = gc_formed(4);
+    unsigned owners[3], entry = fence_entry(net, owners), first;
+    struct op op = net_op(OP_UPDATE, "", NULL);
+
+    op.key = slice_of(member, sizeof member);
+    op.kv.update = UPDATE_ADD;
+    op.consistency = CONSISTENCY_ONE; /* so that the root is checked without a round trip */
+    assert_int_equal(net_do(net, entry, &op)->status, STATUS_OK);
+    net_run(net, 100);
+    first = fence_store_twice(net, entry, &op);
+    op.kv.update = UPDATE_REMOVE;
+    op.consistency = CONSISTENCY_QUORUM;
+    assert_int_equal(net_do(net, entry, &op)->status, STATUS_OK);
+    fence_heal(net);
+    op = net_op(OP_GET, "", NULL);
+    op.key = slice_of(member, sizeof member);
+    assert_int_equal(net_do(net, first, &op)->status, STATUS_MISSING);
+    net_delete(net);
+}
+
+TEST(test_a_failover_keeps_a_sibling_that_the_same_peer_has_forwarded)
+{
+    struct net *net = gc_formed(4);
+    unsigned owners[3], entry = fence_entry(net, owners), first;
+    const struct net_reply before = *net_put(net, entry, "k", "before");
+    struct op put = net_op(OP_PUT, "k", "second"), get = net_op(OP_GET, "k", NULL);
+
+    assert_int_equal(net_put(net, entry, "k", "first")->status, STATUS_OK);
+    net_run(net, 100);
+    put.kv.context = slice_of(before.context, before.context_size);
+    first = fence_store_twice(net, entry, &put);
+    fence_heal(net);
+    get.kv.has_siblings = true;
+    assert_int_equal(net_do(net, first, &get)->values, 2);
     net_delete(net);
 }
 
