@@ -93,6 +93,34 @@ TEST(test_export_skips_a_large_collection)
     expect("g import redis.ndjson --ns lists --force; g get lists/small", "[\"a\"]");
 }
 
+TEST(test_a_copy_keeps_the_expiry_of_hash_fields)
+{
+    expect("r() { g curl -X POST /v1/redis/$1 -d \"{\\\"do\\\":$2}\"; }\n"
+           "for n in carts ndjson2 csv2 forced; do g namespaces set $n conflict=strong; done\n"
+           "r carts/a '[[\"HSET\",\"x\",\"1\",\"y\",\"\"],[\"PEXPIREAT\",33000000000000],"
+           "[\"HPEXPIREAT\",32000000000123,\"FIELDS\",1,\"x\"]]'\n"
+           "r carts/b '[[\"HSET\",\"x\",{\"b64\":\"/wA=\"}],"
+           "[\"HPEXPIREAT\",32000000000123,\"FIELDS\",1,\"x\"]]'\n"
+           "r carts/c \"[[\\\"HSET\\\",$(seq -s, 2000)]]\"\n"
+           "r carts/c '[[\"HPEXPIREAT\",32000000000123,\"FIELDS\",2,1,1999]]'\n"
+           "r carts/d '[[\"HSET\",\"x\",\"1\"]]'; g set carts/e text\n"
+           "g export carts | sort >carts.ndjson; grep -o '\"1999\":\"2984[^,]*' carts.ndjson",
+           "\"1999\":\"2984-01-15T08:53:20.123Z\"");
+    expect("for f in ndjson csv; do g export carts -o $f | g import - --ns ${f}2 --verify\n"
+           "g export ${f}2 | jq -cS . | sort | diff - <(jq -cS . carts.ndjson | sort); done\n"
+           "g import carts.ndjson --ns forced --force; g get forced/d\n"
+           "g curl '/v1/redis/forced/a?do=[[\"HPEXPIRETIME\",\"FIELDS\",2,\"x\",\"y\"]]'",
+           "[[32000000000123,-1]]");
+    expect("g import carts.ndjson --ns csv2", "5 keys already had a value");
+    expect("g curl -X POST /v1/redis/csv2/a -d '{\"do\":[[\"HPERSIST\",\"FIELDS\",1,\"x\"]]}'\n"
+           "! g import carts.ndjson --ns csv2",
+           "kept 1 existing key");
+    expect("sed s/2984-/2001-/g carts.ndjson | g import - --ns csv2 --replace --verify\n"
+           "g export csv2 | grep '\"key\":\"a\"'",
+           "{\"key\":\"a\",\"value\":{\"y\":\"\"},");
+    expect("! sed s/2984-/soon/ carts.ndjson | g import - --ns csv2", "not a valid hash");
+}
+
 TEST(test_a_copy_keeps_expiry_and_headers)
 {
     expect(

@@ -16,8 +16,11 @@
 #define EXPORT_SPOOL "/var/tmp" /* /tmp is often kept in memory */
 
 struct export {
+    const struct cli *cli;
+    CURLSH *share;       /* keeps the connection for the requests about hashes */
+    char *field_expires; /* of the current row; may be NULL */
     bool is_terminal;
-    FILE *spool;             /* the rows as they arrived; NULL for NDJSON */
+    FILE *spool;             /* lines of field_expires, a tab and the row; NULL for NDJSON */
     const char *directory;   /* of the spool */
     json_t *fields;          /* maps each field name to its number, in order of appearance */
     bool has[BUILTIN_COUNT]; /* some row needs this column */
@@ -156,7 +159,8 @@ static int export_spool(struct export *export, struct slice row, struct cli_reco
     enum cli_builtin column = export_column(record);
     struct jsonscan scan;
 
-    if (fwrite(row.data, 1, row.size, export->spool) != row.size || fputc('\n', export->spool) < 0)
+    if (fprintf(export->spool, "%s\t", export->field_expires ? export->field_expires : "") < 0 ||
+        fwrite(row.data, 1, row.size, export->spool) != row.size || fputc('\n', export->spool) < 0)
         return export_spool_failed(export);
     export->has[BUILTIN_KEY_B64] |= record->has_binary_key;
     for (enum cli_builtin i = BUILTIN_EXPIRES; i < BUILTIN_COUNT; i++)
@@ -271,12 +275,15 @@ static int export_csv(struct export *export)
     cli_bar_begin(&bar, "writing", export->rows);
     while (code == CLI_DONE && done < export->rows && !ferror(stdout)) {
         ssize_t size = getline(&line, &capacity, export->spool);
+        struct slice row = slice_of(line, size > 0 ? (size_t)size : 0);
+        struct slice field_expires = text_split(&row, '\t');
 
         if (size <= 0)
             code = export_spool_failed(export);
-        else if (!export_decode(export, slice_of(line, (size_t)size), &record))
+        else if (!export_decode(export, row, &record))
             code = CLI_FAILURE;
-        else
+        record.field_expires = field_expires;
+        if (code == CLI_DONE)
             code = export_row(export, &record);
         done++;
         if (!export->is_terminal && (done < export->rows || bar.shown_s > bar.started_s))
@@ -299,6 +306,7 @@ static int export_take(void *context, struct slice row, bool is_header)
 {
     struct export *export = context;
     json_auto_t *headers = NULL;
+    const char *reason = NULL;
     struct cli_record record;
 
     if (is_header)
@@ -306,14 +314,21 @@ static int export_take(void *context, struct slice row, bool is_header)
     if (!export_decode(export, row, &record))
         return CLI_FAILURE;
     headers = record.headers.size > 0 ? cli_record_headers(&record) : json_null();
-    if (!record.value.data || !headers) {
+    free(export->field_expires);
+    export->field_expires = NULL;
+    if (!headers)
+        reason = "a stored header is repeated or is not UTF-8";
+    else if (!record.value.data)
+        reason = "tables, locks, and files or Redis collections above 1 MiB cannot be exported";
+    else if (slice_equal(record.type, slice_text("hash")))
+        reason = cli_hash_read_expiry(export->cli, export->share, &record, &export->field_expires);
+    if (reason) {
         export->skipped++;
-        export_report(
-            "skipped: ", record.key,
-            headers ? "tables, locks, and files or Redis collections above 1 MiB cannot be exported"
-                    : "a stored header is repeated or is not UTF-8");
+        export_report("skipped: ", record.key, reason);
         return CLI_DONE;
     }
+    if (export->field_expires)
+        record.field_expires = slice_text(export->field_expires);
     export->conflicts += export->has_siblings;
     if (export->has_siblings)
         export_report("conflict: ", record.key, "only the newest of its values was exported");
@@ -379,6 +394,9 @@ int cli_export(struct cli *cli)
     export = calloc(1, sizeof(*export));
     if (!export)
         return cli_out_of_memory();
+    export->cli = cli;
+    export->share = curl_share_init();
+    curl_share_setopt(export->share, CURLSHOPT_SHARE, CURL_LOCK_DATA_CONNECT);
     export->is_terminal = isatty(STDOUT_FILENO);
     export->fields = json_object();
     buffer_init(&export->key, SQL_LINE_MAX);
@@ -395,6 +413,8 @@ int cli_export(struct cli *cli)
         code = export_check_token(cli, ns);
     if (export->spool)
         (void)fclose(export->spool);
+    curl_share_cleanup(export->share);
+    free(export->field_expires);
     json_decref(export->fields);
     buffer_close(&export->key);
     buffer_close(&export->value);

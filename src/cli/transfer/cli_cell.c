@@ -14,8 +14,8 @@
 
 #include "jsonscan.h"
 
-const char *const cli_builtins[BUILTIN_COUNT] = {"$key",     "$key_b64", "$value", "$value_b64",
-                                                 "$expires", "$headers", "$type"};
+const char *const cli_builtins[BUILTIN_COUNT] = {
+    "$key", "$key_b64", "$value", "$value_b64", "$expires", "$headers", "$type", "$field_expires"};
 
 enum cli_builtin cli_builtin_named(struct slice name)
 {

@@ -29,6 +29,7 @@ struct import_transfer {
     size_t at;              /* verify: bytes compared */
     char said[SAID_MAX];    /* storing: the answer, of which a refusal is told */
     size_t said_size;
+    struct buffer found;       /* the whole reply for a hash */
     bool may_be_stored;        /* a failed attempt may have written the record */
     long failure_status;       /* the HTTP status in `failure`, or 0 if no peer has responded */
     char failure[FAILURE_MAX]; /* the failed attempt that best explains why the record failed */
@@ -66,6 +67,13 @@ static size_t import_hear(char *data, size_t one, size_t size, void *context)
     return size;
 }
 
+static size_t import_gather(char *data, size_t one, size_t size, void *context)
+{
+    struct import_transfer *transfer = context;
+
+    return buffer_append(&transfer->found, data, size) ? import_hear(data, one, size, context) : 0;
+}
+
 /* Compares what comes with what was written, so that no value is kept twice. */
 static size_t import_compare(char *data, size_t one, size_t size, void *context)
 {
@@ -99,7 +107,8 @@ static struct curl_slist *import_field(struct curl_slist *fields, const char *na
 
 static struct curl_slist *import_fields(const struct cli *cli, const struct cli_record *written)
 {
-    json_auto_t *headers = written ? cli_record_headers(written) : NULL;
+    json_auto_t *headers =
+        written && !cli_hash_is_kept(cli, written) ? cli_record_headers(written) : NULL;
     struct curl_slist *fields = curl_slist_append(NULL, "Expect:");
     char bearer[4200];
     const char *name;
@@ -114,16 +123,30 @@ static struct curl_slist *import_fields(const struct cli *cli, const struct cli_
     return cli->token ? import_field(fields, "Authorization", bearer) : fields;
 }
 
+static void import_set_hash(struct import_transfer *transfer, const struct cli_record *record)
+{
+    char *body = cli_hash_body(record, transfer->is_reading);
+
+    buffer_close(&transfer->found);
+    buffer_init(&transfer->found, IMPORT_FILE_MAX);
+    curl_easy_setopt(transfer->curl, CURLOPT_CUSTOMREQUEST, "POST");
+    curl_easy_setopt(transfer->curl, CURLOPT_WRITEFUNCTION, import_gather);
+    curl_easy_setopt(transfer->curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)-1);
+    curl_easy_setopt(transfer->curl, CURLOPT_COPYPOSTFIELDS, body ? body : "");
+    free(body);
+}
+
 static void import_send(struct import *import, struct import_transfer *transfer)
 {
     const struct cli_peer *peer = import_peer(import, transfer);
     const struct cli_record *record = &import->source.records.items[transfer->record];
-    bool has_expiry = !transfer->is_reading && record->expires.size > 0;
+    bool is_hash = cli_hash_is_kept(import->cli, record);
+    bool has_expiry = !is_hash && !transfer->is_reading && record->expires.size > 0;
     char url[CLI_URL_MAX], patience[CLI_PATIENCE_MAX];
     CURL *curl = transfer->curl;
 
     snprintf(url, sizeof(url), "%s", peer->base);
-    cli_url_add(url, "/v1/kv/", slice_text(import->ns));
+    cli_url_add(url, is_hash ? "/v1/redis/" : "/v1/kv/", slice_text(import->ns));
     cli_url_add_path(url, "/", record->key);
     if (has_expiry)
         cli_url_add(url, "?expires=", record->expires);
@@ -139,7 +162,9 @@ static void import_send(struct import *import, struct import_transfer *transfer)
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, transfer->is_reading ? "GET" : "PUT");
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION,
                      transfer->is_reading ? import_compare : import_hear);
-    if (transfer->is_reading) {
+    if (is_hash) {
+        import_set_hash(transfer, record);
+    } else if (transfer->is_reading) {
         curl_easy_setopt(curl, CURLOPT_HTTPGET, 1L);
     } else {
         curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)record->value.size);
@@ -197,8 +222,8 @@ static void import_fail(struct import *import, const struct import_transfer *tra
 static void import_ended(struct import *import, struct import_transfer *transfer, CURLcode outcome)
 {
     const struct cli_record *record = &import->source.records.items[transfer->record];
+    bool is_hash = cli_hash_is_kept(import->cli, record), is_good;
     long status = 0;
-    bool is_good;
 
     curl_easy_getinfo(transfer->curl, CURLINFO_RESPONSE_CODE, &status);
     curl_multi_remove_handle(import->multi, transfer->curl);
@@ -213,7 +238,8 @@ static void import_ended(struct import *import, struct import_transfer *transfer
         return;
     }
     if (transfer->is_reading && outcome == CURLE_OK && status != 429 && status < 500) {
-        is_good = import_has_found(transfer, record, status);
+        is_good = is_hash ? cli_hash_is_found(record, buffer_slice(&transfer->found))
+                          : import_has_found(transfer, record, status);
         import->existing += is_good && !transfer->may_be_stored;
         import->kept += !is_good && !import->is_verify;
         if (!is_good) {
@@ -237,7 +263,10 @@ static void import_ended(struct import *import, struct import_transfer *transfer
         return;
     }
     import->is_alone |= !transfer->is_heard;
-    if (is_good && status == 204) { /* a new key gets 201 */
+    /* A new plain value gets 201. The first result for a hash is that of DEL. */
+    if (is_good &&
+        (is_hash ? slice_has_prefix(buffer_slice(&transfer->found), slice_text("{\"results\":[1,"))
+                 : status == 204)) {
         import->existing += !transfer->may_be_stored;
         import->repeated += transfer->may_be_stored;
     }
@@ -433,6 +462,7 @@ int cli_kv_import(struct cli *cli)
     array_each (struct import_transfer, transfer, import->transfers, import->transfer_count) {
         curl_easy_cleanup(transfer->curl);
         curl_slist_free_all(transfer->fields);
+        buffer_close(&transfer->found);
     }
     if (import->multi)
         curl_multi_cleanup(import->multi);

@@ -20,15 +20,16 @@
 struct cli_record {
     struct slice key, value; /* slices of the file, or of the chunks */
     /* What an export records about the key. Each is empty if it has none. */
-    struct slice expires; /* in RFC 3339 */
-    struct slice headers; /* a JSON object; without it, the value gets cli_record_type */
-    struct slice type;    /* such as "hash", unless it was a plain value */
-    uint32_t order;       /* place in the file, from 0 */
-    uint32_t line;        /* where it begins, from 1; 0: not known */
-    uint32_t key_split;   /* a hash of the sizes of the cells that were joined into the key */
-    bool is_json;         /* of the value */
-    bool is_binary;       /* the value was given in base64 */
-    bool has_binary_key;  /* the key was given in base64, so it may contain any bytes */
+    struct slice expires;       /* in RFC 3339 */
+    struct slice headers;       /* a JSON object; without it, the value gets cli_record_type */
+    struct slice type;          /* such as "hash", unless it was a plain value */
+    struct slice field_expires; /* of a hash: a JSON object of field names and times */
+    uint32_t order;             /* place in the file, from 0 */
+    uint32_t line;              /* where it begins, from 1; 0: not known */
+    uint32_t key_split;         /* a hash of the sizes of the cells that were joined into the key */
+    bool is_json;               /* of the value */
+    bool is_binary;             /* the value was given in base64 */
+    bool has_binary_key;        /* the key was given in base64, so it may contain any bytes */
 };
 struct cli_chunk; /* text that is not as it stands in the file */
 struct cli_records {
@@ -66,6 +67,22 @@ uint32_t cli_records_unite(struct cli_records *records);
 /* cli_records_note_spaces prints a note if any key starts or ends with a space. */
 void cli_records_note_spaces(const struct cli_records *records);
 void cli_records_close(struct cli_records *records);
+
+/* --- Redis hashes (cli_hash.c) */
+
+/* cli_hash_read_expiry sets `text` to a hash's `field_expires`, which the caller frees, or to NULL
+ * if no field expires. The namespace is the first argument, and `share` keeps the connection. It
+ * returns NULL, or why the key cannot be exported. */
+const char *cli_hash_read_expiry(const struct cli *cli, CURLSH *share,
+                                 const struct cli_record *record, char **text);
+/* cli_hash_is_kept returns whether a record is imported as a hash, and not as a plain value. */
+bool cli_hash_is_kept(const struct cli *cli, const struct cli_record *record);
+/* cli_hash_is_valid returns whether such a record has fields, and valid times for them. */
+bool cli_hash_is_valid(const struct cli_record *record);
+/* cli_hash_body returns the body for POST /v1/redis that writes or reads such a record, or NULL
+ * without memory. The caller frees it. cli_hash_is_found compares the reply to a read with it. */
+char *cli_hash_body(const struct cli_record *record, bool is_reading);
+bool cli_hash_is_found(const struct cli_record *record, struct slice reply);
 
 /* --- encodings (cli_encoding.c) */
 
@@ -118,6 +135,7 @@ enum cli_builtin {
     BUILTIN_EXPIRES,
     BUILTIN_HEADERS,
     BUILTIN_TYPE,
+    BUILTIN_FIELD_EXPIRES,
     BUILTIN_COUNT
 };
 extern const char *const cli_builtins[BUILTIN_COUNT];

@@ -140,7 +140,8 @@ struct slice *cli_record_attribute(struct cli_record *record, enum cli_builtin c
 {
     return column == BUILTIN_EXPIRES   ? &record->expires
            : column == BUILTIN_HEADERS ? &record->headers
-                                       : &record->type;
+           : column == BUILTIN_TYPE    ? &record->type
+                                       : &record->field_expires;
 }
 
 const char *cli_record_type(const struct cli_record *record)
@@ -204,6 +205,9 @@ bool cli_record_print(const struct cli_record *record)
     if (record->type.size > 0 &&
         (putchar(',') < 0 || !records_print_field("$type", record->type, true)))
         return false;
+    if (record->field_expires.size > 0)
+        printf(",\"$field_expires\":%.*s", (int)record->field_expires.size,
+               record->field_expires.data);
     puts("}");
     return true;
 }

@@ -467,6 +467,7 @@ static int source_check_attributes(const struct cli_source *source)
 {
     array_each (const struct cli_record, record, source->records.items, source->records.count) {
         json_auto_t *headers = record->headers.size > 0 ? cli_record_headers(record) : json_null();
+        bool is_hash = cli_hash_is_kept(source->cli, record);
         uint64_t ms;
 
         if (record->expires.size > 0 && !date_read_rfc3339(record->expires, &ms))
@@ -477,7 +478,12 @@ static int source_check_attributes(const struct cli_source *source)
                 source, record->line,
                 "it may have Content-Type, Content-Encoding, Cache-Control and Gossamer-Meta-*",
                 "$headers is not an object of headers that a value can have");
-        if (record->type.size > 0 && !source->cli->options[OPTION_FORCE])
+        if (is_hash ? !cli_hash_is_valid(record) : record->field_expires.size > 0)
+            return cli_source_fail(
+                source, record->line,
+                "a hash is an object, and $field_expires maps its fields to times",
+                "this is not a valid hash");
+        if (record->type.size > 0 && !is_hash && !source->cli->options[OPTION_FORCE])
             return cli_source_fail(
                 source, record->line,
                 "copy such keys with `gossamer backup` and `restore`, or pass --force",
