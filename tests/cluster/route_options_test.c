@@ -339,6 +339,42 @@ TEST(test_an_inherited_rule_ends_only_on_request)
     expect("status o.test /a; status b.m.test /b", "<200><200>");
 }
 
+TEST(test_a_list_of_an_existing_route_loses_no_entry_unless_it_is_unset)
+{
+    static const char *const commands[][2] = {{"route add li.test web", "li.test"},
+                                              {"site deploy lists ls.test", "ls.test"}};
+    static const char probe[] =
+        "for i in 3 4 5 6 9; do status $H / -u ann:x --interface 127.0.0.$i; done; "
+        "status $H / -u bob:y --interface 127.0.0.6";
+
+    run("mkdir lists && echo one >lists/index.html");
+    for (unsigned i = 0; i < 2; i++) {
+        setenv("ADD", commands[i][0], 1);
+        setenv("H", commands[i][1], 1);
+        run("tool $ADD --deny 127.0.0.3 --deny 127.0.0.4 --allow 127.0.0.0/29 --basic-auth ann:x "
+            "&& tool $ADD --deny 127.0.0.5");
+        expect("tool $ADD --basic-auth bob:y", "would remove \"ann\"");
+        expect("tool $ADD --allow 127.0.0.9", "would remove \"127.0.0.0/29\"");
+        expect(probe, "<403><403><403><200><403><401>");
+        run("tool $ADD --allow 127.0.0.9,127.0.0.0/29 --unset deny --deny 127.0.0.4");
+        expect(probe, "<200><403><200><200><200><401>");
+        run("tool $ADD --basic-auth bob:y --unset basic-auth");
+        expect(probe, "<401><403><401><401><401><200>");
+    }
+}
+
+TEST(test_a_final_slash_does_not_make_a_second_route_by_accident)
+{
+    run("tool route add sl.test web --path /api --id api && tool route add sl.test web --path /b/");
+    expect("tool route add sl.test web --path /api/", "the route api has the path /api,");
+    expect("tool route add sl.test web --path /b", "the route sl.test-b has the path /b/,");
+    expect("echo \"<$(tool routes | grep -c sl.test)>\"", "<2>");
+    run("tool route add sl.test --path /b --redirect https://sl.test/b/ && "
+        "tool route add sl.test web --path /b/ --compress && "
+        "tool route add sl.test web --path /apis && tool route add sl.test web --path /api/ --id "
+        "b");
+}
+
 TEST(test_deny_lists_add_up)
 {
     run("tool route add da.test web --deny 127.0.0.3,$(seq -s, -f 10.0.0.%g 63) && "

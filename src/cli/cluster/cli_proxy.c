@@ -110,29 +110,64 @@ static bool route_is_same(const struct cli *cli, const json_t *route)
            strcmp(CLI_TEXT(route, "path"), path ? path : "/") == 0;
 }
 
-/* The route of an id; NULL: there is none. */
-static const json_t *route_named(const json_t *routes, const char *id)
+/* Returns a new reference to the route with an id, or NULL. A token that may change routes but not
+ * list them gets the route from a dry run of an empty change. */
+static json_t *route_named(const struct cli *cli, const json_t *routes, const char *id)
 {
-    const json_t *route;
+    json_auto_t *nothing = json_object(), *found = NULL;
+    cli_reply_auto reply = {0};
+    char path[CLI_URL_MAX];
+    json_t *route;
     size_t at;
 
-    json_array_foreach (routes, at, route) {
-        const char *text = cli_string(route, "id");
-
-        if (text && strcmp(text, id) == 0)
-            return route;
-    }
-    return NULL;
+    json_array_foreach (routes, at, route)
+        if (cli_has_text(route, "id", id))
+            return json_incref(route);
+    cli_url(path, "/v1/routes/", slice_text(id));
+    cli_url_append(path, "?dry_run=true");
+    if (!routes && cli_ask_with_json(cli, "PATCH", path, nothing, &reply) == CLI_DONE)
+        found = cli_reply_parse(&reply);
+    return cli_has_text(found, "id", id) ? json_incref(found) : NULL;
 }
 
-/* Two hosts and paths may make one id: "/a/b" and "/a-b". The second gets "-2" behind it. */
-static void route_id_own(const struct cli *cli, const json_t *routes, char id[300])
+/* Returns whether the path of a route differs from --path only by a final slash. The route for
+ * /api/ would then take all requests of that for /api, except those for /api itself. A redirect
+ * from one to the other is intended. */
+static bool route_is_twin(const struct cli *cli, const json_t *route)
 {
-    size_t size = strlen(id);
-    const json_t *route;
+    const char *path = cli->options[OPTION_PATH], *other = cli_string(route, "path");
+    size_t size = 0;
 
-    for (unsigned i = 2; (route = route_named(routes, id)) && !route_is_same(cli, route); i++)
+    if (!path || !other || cli->options[OPTION_REDIRECT] || json_object_get(route, "redirect") ||
+        strcasecmp(CLI_TEXT(route, "host"), cli->arguments[0]) != 0)
+        return false;
+    while (path[size] && path[size] == other[size])
+        size++;
+    return strcmp(path[size] ? path + size : other + size, "/") == 0 &&
+           !(path[size] && other[size]);
+}
+
+/* Completes `id`, and sets `stored` to the route that has it, or to NULL. Two hosts and paths may
+ * make one id: "/a/b" and "/a-b". The second gets the suffix "-2". */
+static int route_find(const struct cli *cli, json_t *routes, char id[300], json_t **stored)
+{
+    json_auto_t *seen = routes ? json_copy(routes) : json_array();
+    size_t size = strlen(id), at;
+    const json_t *other;
+
+    for (unsigned i = 2; (*stored = route_named(cli, routes, id)); i++) {
+        if (route_is_same(cli, *stored))
+            return CLI_DONE;
+        (void)json_array_append_new(seen, *stored);
         (void)snprintf(id + size, 300 - size, "-%u", i);
+    }
+    json_array_foreach (seen, at, other)
+        if (route_is_twin(cli, other))
+            return cli_fail(CLI_CONFLICT,
+                            "use that path to change the route, or choose an --id to add another",
+                            "the route %s has the path %s, which differs only by the final slash",
+                            CLI_TEXT(other, "id"), cli_string(other, "path"));
+    return CLI_DONE;
 }
 
 /* Returns the fields for the arguments, or NULL if they are not UTF-8. */
@@ -269,10 +304,10 @@ int cli_route_add(struct cli *cli)
 {
     char path[CLI_URL_MAX], made[300] = "", done[400];
     struct slice id = route_id(cli, made);
-    json_auto_t *known = NULL, *body = NULL;
+    json_auto_t *known = NULL, *body = NULL, *stored = NULL;
     struct cli_request request = {.method = cli->options[OPTION_RESET_OPTIONS] ? "PUT" : "PATCH",
                                   .path = path};
-    const json_t *routes;
+    json_t *routes;
     int code = route_check_arguments(cli);
 
     if (code != CLI_DONE)
@@ -285,14 +320,18 @@ int cli_route_add(struct cli *cli)
     /* A token may be allowed to change routes, but not to read them. */
     code = cli_get_optional(cli, "/v1/routes", CLI_ANY_STATUS, &known);
     routes = json_object_get(known, "routes");
-    if (!cli->options[OPTION_ID]) {
-        route_id_own(cli, routes, made);
+    if (code == CLI_DONE && cli->options[OPTION_ID]) {
+        stored = route_named(cli, routes, cli->options[OPTION_ID]);
+    } else if (code == CLI_DONE) {
+        code = route_find(cli, routes, made, &stored);
         id = slice_text(made);
     }
     if (code == CLI_DONE)
         code = route_path(id, path);
     if (code == CLI_DONE && !body)
         code = cli_fail(CLI_USAGE, NULL, "host and service names must be valid UTF-8");
+    if (code == CLI_DONE)
+        code = cli_route_keep_lists(cli, stored, body);
     (void)snprintf(done, sizeof(done),
                    "route %.*s is active on every reachable peer%s; see `gossamer routes`",
                    (int)id.size, (const char *)id.data,
@@ -300,7 +339,7 @@ int cli_route_add(struct cli *cli)
     if (code == CLI_DONE)
         code = cli_change(cli, &request, done);
     if (code == CLI_DONE) {
-        route_warn(cli, route_named(routes, (const char *)id.data));
+        route_warn(cli, stored);
         route_warn_port(cli);
     }
     return code;

@@ -240,16 +240,32 @@ static int flag_read(const struct cli *cli, const struct route_flag *flag, json_
     return CLI_DONE;
 }
 
-/* Sets the fields that --unset names to null. It accepts the names of options and of fields. */
+/* --unset accepts the names of options and of fields. */
+static bool flag_has_name(const struct route_flag *flag, struct slice name)
+{
+    return slice_equal(name, slice_text(flag->field)) ||
+           slice_equal(name, slice_text(cli_options[flag->option].name));
+}
+
+static bool flag_is_access_list(const struct route_flag *flag)
+{
+    return flag->option == OPTION_BASIC_AUTH || flag->option == OPTION_ALLOW ||
+           flag->option == OPTION_DENY;
+}
+
+/* Sets the fields that --unset names to null. An access list that is also given stays, and then
+ * replaces the stored one. */
 static int flag_unset(json_t *route, const char *text)
 {
     for (struct slice list = slice_text(text); list.data;) {
         struct slice name = text_split(&list, ',');
         const struct route_flag *flag = route_flags;
 
-        while (flag < route_flags + ROUTE_FLAGS && !slice_equal(name, slice_text(flag->field)) &&
-               !slice_equal(name, slice_text(cli_options[flag->option].name)))
+        while (flag < route_flags + ROUTE_FLAGS && !flag_has_name(flag, name))
             flag++;
+        if (flag < route_flags + ROUTE_FLAGS && flag_is_access_list(flag) &&
+            json_object_get(route, flag->field))
+            continue;
         if (flag == route_flags + ROUTE_FLAGS || json_object_get(route, flag->field))
             return cli_fail(CLI_USAGE,
                             "name an option that you do not set, as in `--unset basic-auth`",
@@ -285,4 +301,62 @@ int cli_route_options(const struct cli *cli, const char *host, json_t *route)
         if (given->option == OPTION_UNSET && flag_unset(route, given->value) != CLI_DONE)
             return CLI_USAGE;
     return CLI_DONE;
+}
+
+/* --- the access lists of an existing route */
+
+static bool flag_is_unset(const struct cli *cli, const struct route_flag *flag)
+{
+    array_each (const struct cli_given, given, cli->given, cli->given_count)
+        for (struct slice list = slice_text(given->value);
+             given->option == OPTION_UNSET && list.data;)
+            if (flag_has_name(flag, text_split(&list, ',')))
+                return true;
+    return cli->options[OPTION_RESET_OPTIONS];
+}
+
+static bool flag_list_has(const json_t *list, const json_t *wanted)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (json_equal(json_array_get(list, i), wanted))
+            return true;
+    return false;
+}
+
+/* A list of users or allowed networks that omits an entry may be meant to add access or to revoke
+ * it. Either guess would be wrong for some users, so the command is refused. */
+static int flag_keep_list(const struct route_flag *flag, json_t *stored, json_t *given)
+{
+    const char *name = cli_options[flag->option].name, *lost = NULL, *user;
+    char hint[120];
+    json_t *entry;
+    size_t at;
+
+    json_object_foreach (stored, user, entry)
+        lost = json_object_get(given, user) ? lost : user;
+    json_array_foreach (stored, at, entry) {
+        if (flag_list_has(given, entry))
+            continue;
+        if (flag->option != OPTION_DENY)
+            lost = json_string_value(entry);
+        else if (json_array_append(given, entry) != 0)
+            return cli_out_of_memory();
+    }
+    snprintf(hint, sizeof(hint),
+             "repeat the entries that should stay, or add `--unset %s` to replace the list", name);
+    return lost
+               ? cli_fail(CLI_CONFLICT, hint, "--%s would remove \"%s\" from the route", name, lost)
+               : CLI_DONE;
+}
+
+int cli_route_keep_lists(const struct cli *cli, const json_t *stored, json_t *options)
+{
+    int code = CLI_DONE;
+
+    array_each (const struct route_flag, flag, route_flags, ROUTE_FLAGS)
+        if (code == CLI_DONE && flag_is_access_list(flag) && cli->options[flag->option] &&
+            !flag_is_unset(cli, flag))
+            code = flag_keep_list(flag, json_object_get(stored, flag->field),
+                                  json_object_get(options, flag->field));
+    return code;
 }

@@ -364,7 +364,7 @@ static const struct edge_route EDGE_ROUTES[] = {
     {"/v1/routes/{id}", EDGE_PUT, SCOPE_WRITE, false, EDGE_JSON_SIZE_MAX, "dry_run", "", 0,
      edge_proxy_put, edge_proxy_body, NULL, edge_proxy_reply, "Create or replace a proxy route",
      "201,200 /v1/routes/shop {\"host\":\"shop.example\",\"service\":\"shop\"}"},
-    {"/v1/routes/{id}", EDGE_PATCH, SCOPE_WRITE, false, EDGE_JSON_SIZE_MAX, "", "", 0,
+    {"/v1/routes/{id}", EDGE_PATCH, SCOPE_WRITE, false, EDGE_JSON_SIZE_MAX, "dry_run", "", 0,
      edge_proxy_put, edge_proxy_body, NULL, edge_proxy_reply,
      "Create a proxy route, or change some of its fields",
      "200,201 /v1/routes/shop {\"host\":\"shop.example\",\"service\":\"shop\",\"compress\":true}"},
