@@ -101,7 +101,6 @@ TEST(test_U9_requests_of_all_listeners_outlive_the_peer_that_received_them)
         "prefix.delete|default/tree/|ok|token|ops|127.0.0.1|consul|1\n",
         "prefix.txn|default/bush/|ok|token|ops|127.0.0.1|consul|1\n",
         "range.delete|a to b|ok|token|ops|127.0.0.1|etcd|1\n",
-        "keys.delete|default|ok|token|ops|127.0.0.1|resp|3\n",
         "keys.delete|default|ok|token|ops|127.0.0.1|consul|1\n",
         "keys.delete|etcd|ok|token|ops|127.0.0.1|etcd|1\n",
         "file.delete|media/a/|ok|s3-key|GKAUDIT|127.0.0.1|s3|1\n",
@@ -127,6 +126,9 @@ TEST(test_U9_requests_of_all_listeners_outlive_the_peer_that_received_them)
     for (size_t i = 0; i < sizeof expected / sizeof *expected; i++)
         if (!strstr(said, expected[i]))
             fail_msg("no %s in:\n%s", expected[i], said);
+    /* Requests share an entry only if they arrive within the same millisecond. */
+    run("log $OTHER | grep '^keys.delete|default|ok|token|ops|127.0.0.1|resp|' | cut -d'|' -f8 | "
+        "jq -se 'add == 3'");
 
     set_port("GOSSAMER_ADDR", cluster.peers[0].http);
     run("test -z \"$(gossamer audit -o json | grep -e " SECRET " -e $GOSSAMER_TOKEN)\"");

@@ -21,7 +21,7 @@
 #define REPEAT_MS 60000u  /* an identical request within this time joins the previous entry */
 #define CLIENT_MAX 60u    /* entries with a target per hour, action and client */
 #define ACTION_MAX 120u   /* entries with a client per hour and action */
-#define ENTRIES_MAX 4096u /* in memory: more than all actions together can have in an hour */
+#define ENTRIES_MAX 4096u /* in memory */
 #define TEXT_SIZE 256u    /* bytes of a name or target, including the terminator */
 #define FOLDERS_MAX 8u    /* recent entries of a client for the folders of one bucket */
 #define VARIOUS "*"
@@ -41,6 +41,7 @@ struct audit_entry {
     uint64_t first_ms, last_ms;
     uint64_t count, stored; /* requests, and how many of them the stored version includes */
     bool is_reported;       /* as AUDIT_DELAYED */
+    bool is_repeat;         /* it has its own entry only so that its time is known */
     bool is_folder;         /* the target is BUCKET/FOLDER/, or a tree BUCKET/FOLDER/ and "*" */
 };
 
@@ -237,24 +238,47 @@ static void audit_widen(const struct edge_audit *audit, struct audit_entry *requ
         (void)snprintf(request->target + common, TEXT_SIZE - common, VARIOUS);
 }
 
+/* Returns whether a user needs the time of each such request, to roll back to just before it. */
+static bool audit_needs_time(const struct audit_entry *request)
+{
+    static const char *const actions[] = {"flushdb",    "flushall",        "prefix.delete",
+                                          "prefix.txn", "keys.delete",     "range.delete",
+                                          "range.txn",  "prefix.rollback", "key.rollback"};
+
+    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++)
+        if (strcmp(request->action, actions[i]) == 0)
+            return strcmp(request->target, VARIOUS) != 0;
+    return false;
+}
+
 /* Returns the entry that counts a request, or NULL if it needs a new one. Removes details from the
- * request if its hour has too many entries. */
+ * request if its hour has too many entries. Repeats have limits of their own, so that they do not
+ * cost other requests their details. */
 static struct audit_entry *audit_match(struct edge_audit *audit, struct audit_entry *request)
 {
     bool is_various = strcmp(request->target, VARIOUS) == 0;
-    uint32_t of_action = 0, of_client = 0;
+    uint32_t of_action = 0, of_client = 0, action_repeats = 0, client_repeats = 0;
+    struct audit_entry *same = NULL; /* the newest */
 
     list_each (struct audit_entry, entry, &audit->entries, in_entries) {
         if (entry->first_ms / HOUR_MS != request->first_ms / HOUR_MS ||
             strcmp(entry->action, request->action) != 0)
             continue;
-        of_action++;
+        of_action += !entry->is_repeat;
+        action_repeats += entry->is_repeat;
         if (memcmp(&entry->client, &request->client, sizeof entry->client) != 0)
             continue;
-        of_client++;
+        of_client += !entry->is_repeat;
+        client_repeats += entry->is_repeat;
         if (entry->outcome == request->outcome && strcmp(entry->target, request->target) == 0 &&
-            (is_various || request->first_ms <= entry->last_ms + REPEAT_MS))
-            return entry;
+            (is_various || request->first_ms <= entry->last_ms + REPEAT_MS) &&
+            (!same || entry->first_ms >= same->first_ms))
+            same = entry;
+    }
+    if (same) {
+        request->is_repeat = request->first_ms != same->first_ms && client_repeats < CLIENT_MAX &&
+                             action_repeats < ACTION_MAX && audit_needs_time(request);
+        return request->is_repeat ? NULL : same;
     }
     if (!is_various && (of_client >= CLIENT_MAX || of_action >= ACTION_MAX))
         memcpy(request->target, VARIOUS, sizeof VARIOUS);

@@ -85,6 +85,20 @@ TEST(test_a_flood_is_counted_in_few_entries_and_hides_no_other_action)
     client_close(&client);
 }
 
+TEST(test_each_bulk_deletion_has_its_own_time_up_to_a_limit)
+{
+    client_open(&client, NULL);
+    for (unsigned i = 0; i < 100; i++) {
+        edge_set_wall(client.edge, CLIENT_WALL_MS + i * 100);
+        erase(0);
+        assert_log(i < 61 ? i + 1 : 61, i + 1);
+    }
+    assert_has(list("GET /v1/audit"), "\"count\":40,");
+    erase(1);
+    assert_has(list("GET /v1/audit"), "\"target\":\"app/1\"");
+    client_close(&client);
+}
+
 TEST(test_a_target_in_the_path_is_decoded)
 {
     client_open(&client, NULL);
