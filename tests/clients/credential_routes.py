@@ -10,6 +10,7 @@ An entry is `METHODS PATTERN[?QUERY] [BODY]`, under the right that it needs. <ns
   read keys, ...       a limited credential may use it for its own keys
   read service, ...    an application may use it for its own service or namespace
   read application     an application may use it, and sees only what is its own
+  read list            a limited credential may use it, and sees only what is its own
 """
 import re
 import subprocess
@@ -43,9 +44,10 @@ HTTP = {
         POST /v1/rollback/{ns} {"prefix":"<key>","to":"2020-01-01T00:00:00Z","dry_run":true}""",
     "write namespace": 'POST /v1/kv/{ns}; POST /v1/txn/{ns} {"then":[{"delete":"<key>"}]}',
     "read namespace": "GET /v1/namespaces/{ns}",
+    "read list": "GET /v1/jobs/{id}",
     "read": """
         GET /v1/indexes; GET /v1/self; GET /v1/members; GET /v1/members/{peer}; GET /v1/rtt
-        GET /v1/jobs; GET /v1/jobs/{id}; GET /v1/mesh; GET /v1/cluster; GET /v1/events; GET /v1/ring
+        GET /v1/jobs; GET /v1/mesh; GET /v1/cluster; GET /v1/events; GET /v1/ring
         GET /v1/ring/preview?add=1; GET /v1/namespaces; GET /v1/routes; GET /v1/routes/{id}
         GET /v1/certificates""",
     "write": 'PUT,PATCH /v1/routes/{id} {"host":"a.example","service":"a"}; DELETE /v1/routes/{id}',

@@ -68,7 +68,7 @@ class Peer:
         (folder / "token").touch(0o600)
         (folder / "token").write_text(ROOT_TOKEN)
         self.folder, self.links, self.failures, self.count = folder, {}, [], 0
-        self.index = None  # of the latest reply
+        self.index = self.location = None  # of the latest reply
         self.ports = {name: free_port() for name in ("redis", "consul", "etcd", "s3")}
         self.daemon = stack.enter_context(daemon(
             folder, "peer", f"http.admin_token_file={folder}/token", "storage.engine=memory",
@@ -100,6 +100,7 @@ class Peer:
                      signed | {k.replace("_", "-"): v for k, v in headers.items()})
         response = link.getresponse()
         self.index = response.getheader("X-Consul-Index")
+        self.location = response.getheader("Location")
         if response.status == 200 and "/watch" in path:
             link.close()
             return 200, ""
@@ -533,6 +534,37 @@ def test_an_idempotency_key_belongs_to_one_credential(p):
     assert [add(app), add(replace(app, token=rotated))] == [1, 1]
     p.api("DELETE", "/v1/apps/retry?confirm=retry")
     assert add(p.app("retry")[0]) == 1
+
+
+def test_a_limited_token_reads_only_the_jobs_on_its_keys(p):
+    app, narrow = p.app("jobs")[0], p.token("jobs prefix", "read write", prefix="own/mine/")
+    p.api("PATCH", "/v1/namespaces/own", {"history": "1h"})
+    for who, other in (app, narrow), (narrow, app):
+        ns = who.own.ns
+        p.api("PUT", f"/v1/kv/{ns}/mine/job", b"1")
+        time = p.api("GET", f"/v1/history/{ns}/mine/job")["versions"][0]["time"]
+        for request in (("POST", f"/v1/rollback/{ns}",
+                         json.dumps({"prefix": "mine/job", "to": time}).encode()),
+                        ("DELETE", f"/v1/kv/{ns}?confirm={ns}&prefix=mine/job")):
+            status, reply = p.send(who, "http", *request)
+            assert status == 202, reply
+            url = p.location
+            wait_until("the job is done", lambda who=who, url=url: json.loads(
+                p.send(who, "http", "GET", url)[1]).get("state") == "done")
+            assert [p.send(other, "http", "GET", path)[0]
+                    for path in (url, url.split("?")[0])] == [404, 404]
+            assert p.send(who, "http", "DELETE", url)[0] == 403
+    p.api("DELETE", "/v1/kv/own?confirm=own&prefix=theirs/job&await=true")
+    assert p.send(narrow, "http", "GET", url.split("?")[0])[0] == 404
+
+
+def test_a_token_that_cannot_list_routes_keeps_their_deny_lists(p):
+    (p.folder / "writer").touch(0o600)
+    (p.folder / "writer").write_text(p.token("routes", "write").token)
+    for network in "192.0.2.1", "192.0.2.2":
+        p.tool("route", "add", "d.example", "d", "--deny", network,
+               "--token-file", p.folder / "writer")
+    assert sorted(p.api("GET", "/v1/routes/d.example")["deny"]) == ["192.0.2.1", "192.0.2.2"]
 
 
 def test_only_the_route_of_a_site_has_its_passwords(p):

@@ -125,11 +125,34 @@ void cli_jobs_summary(const struct cli *cli)
     }
 }
 
+/* Fails if a deletion or rollback that was open in `before` is not among `jobs`. Unlike other jobs,
+ * those stay listed when they have ended. */
+static int jobs_check_lost(const json_t *before, const json_t *jobs)
+{
+    json_t *old, *job;
+    size_t at, other;
+
+    json_array_foreach (before, at, old) {
+        bool is_lost = jobs_is_open(old) && (cli_has_text(old, "kind", "delete") ||
+                                             cli_has_text(old, "kind", "rollback"));
+
+        json_array_foreach (jobs, other, job)
+            is_lost &= !json_equal(json_object_get(old, "id"), json_object_get(job, "id")) ||
+                       !json_equal(json_object_get(old, "prefix"), json_object_get(job, "prefix"));
+        if (is_lost)
+            return cli_fail(CLI_PARTIAL, "repeat the command that started the job",
+                            "the job %s for %s was lost, and may not have finished",
+                            CLI_TEXT(old, "id"), CLI_TEXT(old, "prefix"));
+    }
+    return CLI_DONE;
+}
+
 /* Until nothing is left: on a terminal the lines are drawn over each second. */
 static int jobs_watch(struct cli *cli)
 {
     bool is_terminal = isatty(STDERR_FILENO);
     size_t lines = 0, at, open;
+    json_auto_t *before = NULL;
 
     for (;;) {
         cli_reply_auto reply = {0};
@@ -149,6 +172,10 @@ static int jobs_watch(struct cli *cli)
         open = 0;
         json_array_foreach (jobs, at, job)
             open += jobs_is_open(job);
+        if (code == CLI_DONE)
+            code = jobs_check_lost(before, jobs);
+        json_decref(before);
+        before = json_incref(jobs);
         if (code != CLI_DONE || open == 0 || ferror(stdout))
             return code;
         sleep(is_terminal ? WATCH_TERMINAL_S : WATCH_LINES_S);

@@ -54,7 +54,7 @@ static int erase_consent(const struct cli *cli)
     return code;
 }
 
-/* Returns whether the token may not read jobs, for example because it is limited to a prefix. */
+/* Returns whether the token may not list jobs, for example because it is limited to a prefix. */
 static bool erase_cannot_poll(const struct cli *cli)
 {
     struct cli_request request = {.method = "GET", .path = "/v1/jobs", .is_quiet = true};
@@ -63,7 +63,7 @@ static bool erase_cannot_poll(const struct cli *cli)
     return cli_ask(cli, &request, &reply) == CLI_DONE && reply.status == 403;
 }
 
-/* Starts the job and returns its first state, or its last if the job cannot be polled. */
+/* Starts the job and returns its first state, or its last if the token cannot list jobs. */
 static int erase_begin(const struct cli *cli, json_t **job, struct cli_reply *reply)
 {
     char path[CLI_URL_MAX];
@@ -75,8 +75,12 @@ static int erase_begin(const struct cli *cli, json_t **job, struct cli_reply *re
         code = cli_consent_possible(cli);
     if (code == CLI_DONE)
         code = erase_consent(cli);
-    if (code == CLI_DONE)
-        code = cli_ask_checked(cli, &request, reply);
+    if (code != CLI_DONE)
+        return code;
+    code = cli_ask_checked(cli, &request, reply);
+    if (code != CLI_DONE && reply->status == 0)
+        return cli_fail(code, "run the same command again to continue",
+                        "the deletion has not started or was lost, so keys may remain");
     if (code == CLI_DONE)
         *job = cli_reply_parse(reply);
     return code;

@@ -196,7 +196,7 @@ static int rollback_follow(struct rollback *rollback)
     return code;
 }
 
-/* A token that is limited to a prefix may not read jobs, so its request waits for the end. */
+/* A token that is limited to a prefix may not list jobs, so its request waits for the end. */
 static int rollback_run(struct rollback *rollback)
 {
     json_auto_t *jobs =

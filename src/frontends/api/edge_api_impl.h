@@ -117,7 +117,7 @@ edge_render edge_history_reply, edge_purge_reply;
 #define EDGE_JOB_ID_SIZE (32 + NAME_SIZE_MAX)
 /* Returns the job's kind followed by its peer, or for a move, by its namespace. */
 const char *edge_job_id(const struct result_job *job, char id[EDGE_JOB_ID_SIZE]);
-edge_build edge_named, edge_job_cancel, edge_job_change, edge_weight;
+edge_build edge_named, edge_job_read, edge_job_cancel, edge_job_change, edge_weight;
 edge_finish edge_job_change_body, edge_weight_body;
 edge_render edge_erase_reply, edge_jobs_reply, edge_weight_reply;
 /* edge_keys.c */

@@ -13,6 +13,17 @@ enum edge_verdict edge_named(struct edge_call *call)
     return VERDICT_OP;
 }
 
+/* slot->wanted is the id of the client's token, or 0. */
+enum edge_verdict edge_job_read(struct edge_call *call)
+{
+    struct slice prefix;
+
+    if (edge_query_get(call, "prefix", &prefix))
+        call->slot->prefix = edge_call_copy(call, prefix);
+    call->slot->wanted = call->token ? token_id(call->token) : 0;
+    return edge_named(call);
+}
+
 static const char *job_kind_name(enum job_kind kind)
 {
     static const char *const names[] = {[JOB_JOIN] = "join",         [JOB_LEAVE] = "leave",
@@ -164,6 +175,43 @@ static void jobs_refuse_stalled(struct edge_answer *answer, const struct result 
     edge_answer_fault(answer, &fault, result);
 }
 
+/* Returns whether a job may be shown. A limited token sees only the jobs on its own keys. */
+static bool job_is_shown(const struct edge_answer *answer, const struct result_job *job)
+{
+    const struct http_slot *slot = answer->slot;
+    struct slice key = job->about, ns = SLICE_NONE;
+    const struct token *token;
+
+    if (slot->prefix.size > 0 && !slice_equal(slot->prefix, job->about))
+        return false;
+    if (slot->wanted == 0)
+        return true;
+    if (job->kind == JOB_DELETE || job->kind == JOB_ROLLBACK)
+        ns = text_split(&key, '/');
+    token = tokens_find_id(answer->edge->config.tokens, slot->wanted);
+    return token && edge_auth_covers(answer->edge, token, ns, key);
+}
+
+/* A peer remembers only its latest deletion and rollback, and only in memory. */
+static void jobs_refuse_unknown(struct edge_answer *answer, const struct result *result)
+{
+    struct slice id = answer->slot->filter;
+
+    if (result->is_one_cell)
+        edge_answer_problem(answer, result, PROBLEM_NOT_FOUND,
+                            "no such job is running in this peer's cell; ask the peer that "
+                            "started it, because the job may not have finished",
+                            NULL);
+    else if (slice_has_prefix(id, slice_text("delete-")) ||
+             slice_has_prefix(id, slice_text("rollback-")))
+        edge_answer_problem(answer, result, PROBLEM_NOT_FOUND,
+                            "the job is unknown or was lost, and may not have finished: its peer "
+                            "has restarted, does not reply, or has started another job",
+                            "repeat the request that started the job");
+    else
+        edge_answer_problem(answer, result, PROBLEM_NOT_FOUND, "no such job is running", NULL);
+}
+
 void edge_jobs_reply(struct edge_answer *answer, const struct result *result)
 {
     struct slice wanted = answer->slot->filter;
@@ -177,8 +225,9 @@ void edge_jobs_reply(struct edge_answer *answer, const struct result *result)
     if (edge_answer_failure(answer, result))
         return;
     for (uint32_t i = 0; i < result->jobs.count; i++)
-        if (!wanted.size ||
-            slice_equal(wanted, slice_text(edge_job_id(&result->jobs.items[i], id))))
+        if (job_is_shown(answer, &result->jobs.items[i]) &&
+            (!wanted.size ||
+             slice_equal(wanted, slice_text(edge_job_id(&result->jobs.items[i], id)))))
             edge_json_add(jobs, job_json(&result->jobs.items[i]));
     if (!wanted.size)
         edge_json_reply(answer, 200, result,
@@ -188,12 +237,7 @@ void edge_jobs_reply(struct edge_answer *answer, const struct result *result)
     else if (json_array_size(jobs) > 0)
         edge_json_reply(answer, 200, result, json_incref(json_array_get(jobs, 0)));
     else
-        edge_answer_problem(
-            answer, result, PROBLEM_NOT_FOUND,
-            result->is_one_cell
-                ? "no such job is running in this peer's cell; ask the peer that started it"
-                : "no such job is running",
-            NULL);
+        jobs_refuse_unknown(answer, result);
 }
 
 void edge_job_reply(struct edge_answer *answer, const struct result *result)
@@ -206,8 +250,10 @@ void edge_job_reply(struct edge_answer *answer, const struct result *result)
     }
     edge_answer_head(answer, 202);
     edge_answer_route(answer, result);
-    edge_put_header(&answer->out, "Location: /v1/jobs/",
-                    slice_text(edge_job_id(result->jobs.items, id)));
+    edge_put_texts(&answer->out, "Location: /v1/jobs/", edge_job_id(result->jobs.items, id),
+                   "?prefix=", NULL); /* because a later job has the same id */
+    edge_put_escaped(&answer->out, result->jobs.items[0].about);
+    edge_put_text(&answer->out, "\r\n");
     edge_answer_no_store(answer);
     edge_answer_json(answer, job_json(&result->jobs.items[0]));
 }

@@ -52,6 +52,8 @@ void node_collect_row(struct node *node, struct node_group *group, const struct 
 bool node_collect_step(struct node *node, struct node_group *group);
 bool node_collect_show(struct node *node, struct node_group *group);
 
+/* node_erase_about returns namespace/prefix, cut between two characters if it is too long. */
+struct slice node_erase_about(const struct op *op, char into[JOB_ABOUT_MAX]);
 /* node_erase_wait.c */
 /* node_erase_tell tells who waits for a deletion how it ended, if somebody does. */
 void node_erase_tell(struct node *node, const struct node_group *group, enum job_state state);

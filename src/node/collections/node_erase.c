@@ -57,11 +57,10 @@ static enum status erase_repeat(struct node *node, const struct op *op, ticket a
     return STATUS_OK;
 }
 
-/* Notes what it is about, cut between characters if it is long. */
-static void erase_name(struct node_erase *erase, const struct op *op)
+struct slice node_erase_about(const struct op *op, char into[JOB_ABOUT_MAX])
 {
     struct slice parts[] = {op->ns, slice_text("/"), op_key_prefix(op)};
-    struct writer out = writer_over(erase->about, sizeof(erase->about));
+    struct writer out = writer_over(into, JOB_ABOUT_MAX);
 
     for (unsigned i = 0; i < 3; i++) {
         size_t size = out.capacity - out.size;
@@ -72,7 +71,7 @@ static void erase_name(struct node_erase *erase, const struct op *op)
             size--;
         write_bytes(&out, parts[i].data, size);
     }
-    erase->about_size = (uint8_t)out.size;
+    return writer_done(&out);
 }
 
 enum status node_erase_start(struct node *node, const struct op *op, ticket asker)
@@ -90,7 +89,7 @@ enum status node_erase_start(struct node *node, const struct op *op, ticket aske
         return STATUS_OVERLOAD;
     *node->state.erase =
         (struct node_erase){.task = task->id, .began = node->now, .moved = node->now};
-    erase_name(node->state.erase, op);
+    node->state.erase->about_size = (uint8_t)node_erase_about(op, node->state.erase->about).size;
     task->ticket = asker;
     task->is_cancelled = asker == 0;
     task->deadline = node->now + ERASE_KEY_US;

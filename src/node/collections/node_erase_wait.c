@@ -41,9 +41,10 @@ void node_erase_goes_on(struct node *node, const struct node_task *task, bool is
     struct result *result = node_reply_client(node, &task->op, task->ticket, &begun);
 
     if (is_later || !node_erase_job(node, job))
-        *job = (struct result_job){.kind = JOB_DELETE,
-                                   .state = is_later ? JOB_WAITING : JOB_RUNNING,
-                                   .about = effects_copy(node->fx, task->op.key)};
+        *job = (struct result_job){
+            .kind = JOB_DELETE,
+            .state = is_later ? JOB_WAITING : JOB_RUNNING,
+            .about = node_erase_about(&task->op, effects_alloc(node->fx, JOB_ABOUT_MAX))};
     wait_show(node, result, job);
 }
 

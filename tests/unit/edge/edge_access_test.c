@@ -354,6 +354,8 @@ static void route_path(const char *pattern, char path[256])
 {
     size_t at = 0;
 
+    if (strcmp(pattern, "/v1/jobs/{id}") == 0)
+        pattern = "/v1/jobs/delete-p";
     for (; *pattern; pattern++) {
         const char *text = strncmp(pattern, "{ns}", 4) == 0    ? "strong"
                            : strncmp(pattern, "{api}", 5) == 0 ? "v3"
@@ -367,6 +369,18 @@ static void route_path(const char *pattern, char path[256])
         pattern = strchr(pattern, '}');
     }
     path[at] = 0;
+}
+
+/* A limited token may request a job. Returns whether the reply hides all jobs on other keys. */
+static bool hides_other_jobs(struct client *client)
+{
+    const struct result_job jobs[] = {
+        {.kind = JOB_DELETE, .name = {1, "p"}, .about = slice_text("strong/theirs")},
+        {.kind = JOB_DELETE, .name = {1, "p"}, .about = slice_text("strong/")},
+        {.kind = JOB_DELETE, .name = {1, "p"}, .about = slice_text("other/mine")}};
+
+    client_reply(client, &(struct result){.kind = OP_JOBS, .jobs = {.items = jobs, .count = 3}});
+    return strstr(client_take(client), "HTTP/1.1 404");
 }
 
 static void try_request(const struct listener *listener, const struct edge_route *route,
@@ -392,7 +406,10 @@ static void try_request(const struct listener *listener, const struct edge_route
         has_op = client_send(&client, request);
         reply = client_take(&client);
         is_refused = strncmp(reply, "HTTP/1.1 401", 12) == 0 || strstr(reply, "HTTP/1.1 403");
-        if (has_op && client.op.key.size == 0)
+        if (has_op && client.op.kind == OP_JOBS && caller->prefix[0])
+            is_covered = route->scope == SCOPE_READ && is_allowed && strstr(line, "/delete-p") &&
+                         hides_other_jobs(&client);
+        else if (has_op && client.op.key.size == 0)
             is_covered = slice_has_prefix(client.op.list.prefix, slice_text("mine"));
         if (route->scope != SCOPE_NONE && caller->prefix[0]
                 ? (has_op && !is_covered) || strstr(reply, "HTTP/1.1 2")

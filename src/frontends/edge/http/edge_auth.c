@@ -210,6 +210,8 @@ enum edge_verdict edge_auth_reach(struct edge_call *call, enum edge_verdict verd
         return verdict;
     if (call->slot->is_batch || op->kind == OP_SQL || op->kind == OP_ROLLBACK)
         return verdict; /* each operation or namespace is checked later */
+    if (op->kind == OP_JOBS && call->slot->wanted != 0)
+        return verdict; /* the reply shows only a job on the token's own keys */
     return edge_call_fault(call, PROBLEM_FORBIDDEN, "this token is limited to ",
                            call->slot->app.size > 0 ? "an application" : "certain keys", ", and ",
                            op->ns.size > 0 ? "does not allow access to these keys"

@@ -19,6 +19,28 @@ TEST(test_jobs)
     stub_close(&stub);
 }
 
+#define DELETION(state, prefix)                                                                    \
+    "{\"jobs\":[{\"id\":\"delete-p\",\"kind\":\"delete\",\"state\":\"" state                       \
+    "\",\"prefix\":\"" prefix "\"}]}"
+
+TEST(test_watching_fails_if_a_deletion_disappears)
+{
+    static const char *const later[] = {DELETION("done", "a"), DELETION("done", "b"),
+                                        "{\"jobs\":[]}"};
+    struct stub stub;
+    struct told told;
+
+    for (unsigned i = 0; i < 3; i++) {
+        stub_override =
+            (struct stub_override){"GET /v1/jobs", "200 OK", later[i], DELETION("running", "a")};
+        stub_open(&stub);
+        stub_override = (struct stub_override){0};
+        tool_asked(&told, "", "jobs", "--watch", "--addr", stub.addr, NULL);
+        assert_int_equal(told.code, i == 0 ? CLI_DONE : CLI_PARTIAL);
+        stub_close(&stub);
+    }
+}
+
 TEST(test_a_job_that_has_ended_cannot_be_changed)
 {
     struct stub stub;

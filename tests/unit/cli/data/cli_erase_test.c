@@ -23,4 +23,7 @@ TEST(test_a_prefix)
     tool(&told, "kv", "del", "/x", "--prefix", "-y", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_USAGE);
     stub_close(&stub);
+    tool(&told, "kv", "del", "app/img/", "--prefix", "-y", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_UNREACHABLE);
+    assert_has(told.err, "keys may remain");
 }

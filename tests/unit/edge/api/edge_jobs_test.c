@@ -164,6 +164,27 @@ TEST(test_a_deletion)
     client_close(&client);
 }
 
+TEST(test_the_url_of_a_deletion_never_shows_another_one)
+{
+    struct result_job deletion = {
+        .kind = JOB_DELETE, .name = {6, "peer-4"}, .about = slice_text("app/a")};
+    struct result result = {.jobs = {.items = &deletion, .count = 1}};
+
+    client_open(&client, NULL);
+    assert_true(client_ask(&client, "DELETE /v1/kv/app?confirm=app&prefix=a", ""));
+    client_reply(&client, &result);
+    assert_has(client_take(&client), "Location: /v1/jobs/delete-peer-4?prefix=app/a\r\n");
+    deletion.state = JOB_DONE;
+    for (unsigned i = 0; i < 3; i++) { /* the job itself, a later one, and none */
+        deletion.about = slice_text(i == 1 ? "app/ab" : "app/a");
+        result.jobs.count = i < 2;
+        assert_true(client_ask(&client, "GET /v1/jobs/delete-peer-4?prefix=app%2Fa", ""));
+        client_reply(&client, &result);
+        assert_has(client_take(&client), i == 0 ? "\"state\":\"done\"" : "may not have finished");
+    }
+    client_close(&client);
+}
+
 TEST(test_an_awaited_deletion_succeeds_only_if_it_is_complete)
 {
     static const struct {
