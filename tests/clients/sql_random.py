@@ -40,6 +40,10 @@ RESERVED = ["order", "group", "select", "from", "index", "limit", "null", "defau
 # joins of ordinary tables.
 OVERLOOKED = ["ON clause references tables to its right", "misuse of aggregate"]
 OVERLOOKED_VERDICT = "refused for an error that SQLite overlooks"
+# SQLite answers these statements, but takes an alias for a column, or a word for a number.
+AMBIGUOUS = ["alias of an aggregate", "pairs them by position"]
+WORD_AS_NUMBER = "not a plain number"
+AMBIGUOUS_VERDICT = "refused as ambiguous"
 VALUES = [0, 1, 1, 2, 2, 3, 2.5, "a", "a", "b", None]
 
 
@@ -50,10 +54,12 @@ class World:
         self.rng = rng = random.Random(seed)
         self.names = ["id", "n", *rng.sample(KEYWORDS, 4), rng.choice(RESERVED)]
         self.documents = {}
+        self.has_words = seed % 3 == 0
+        values = [value for value in VALUES if self.has_words or not isinstance(value, str)]
         for letter in "abc":
             shares = {name: rng.choice([0.15, 0.6, 0.9]) for name in rng.sample(self.names, 4)}
             self.documents[f"{letter}{seed}"] = {
-                f"k{i}": {name: rng.choice(VALUES) for name, share in shares.items()
+                f"k{i}": {name: rng.choice(values) for name, share in shares.items()
                           if rng.random() < share}
                 for i in range(rng.randint(2, 9))}
         if seed % 10 == 0:
@@ -276,6 +282,9 @@ def judge(world, statement, expected, status, answer):
         return "invalid, refused" if status == 400 else "DIFFERENT"
     if status == 400 and any(error in answer["detail"] for error in OVERLOOKED):
         return OVERLOOKED_VERDICT
+    if status == 400 and any(error in answer["detail"]
+                             for error in AMBIGUOUS + [WORD_AS_NUMBER] * world.has_words):
+        return AMBIGUOUS_VERDICT
     if status != 200:
         return "REFUSED"
     rows, rng = canonical(answer["rows"]), random.Random(0)
@@ -294,7 +303,7 @@ def compare(cluster, pool, world, count, counts):
     for (statement, expected), (status, answer) in zip(cases, answers, strict=True):
         verdict = judge(world, statement, expected, status, answer)
         counts[verdict] += 1
-        if verdict.isupper():
+        if verdict.isupper() or verdict == OVERLOOKED_VERDICT:
             print(f"{verdict}: {statement}\n  fields: {world.fields}\n  SQLite: {expected!s:.400}\n"
                   f"  peers: {status} {answer!s:.400}", flush=True)
         if not isinstance(expected, str):
@@ -332,6 +341,7 @@ def main():
         print(f"{count:8} {name}")
     assert lookups > 0, "no statement has used an index"
     assert counts[OVERLOOKED_VERDICT] <= STATEMENTS // 5000
+    assert counts[AMBIGUOUS_VERDICT] <= STATEMENTS // 5
     return 1 if counts["DIFFERENT"] or counts["REFUSED"] else 0
 
 

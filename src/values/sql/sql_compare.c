@@ -2,7 +2,7 @@
  *
  * In SQLite, `trim(age) > 30` is true of every row, because all text is greater than every number.
  * Only the running statement knows the type of such an expression. So the linker directs SQLite's
- * two comparison functions here, and the query gets a warning. Results do not change. */
+ * two comparison functions here, and sql_check_result refuses the query. */
 #include "sql_sqlite.h"
 
 static bool type_is_number(int type)
@@ -10,19 +10,21 @@ static bool type_is_number(int type)
     return type == SQLITE_INTEGER || type == SQLITE_FLOAT;
 }
 
-/* Handles the comparison of a number with `text`. `operand` is either of the two. */
+/* Handles the comparison of a number with `text`. `operand` is the value that SQLite has unpacked:
+ * the number if possible, and otherwise the text. */
 static void compare_notice(sqlite3_value *operand, struct slice text)
 {
     sqlite3 *db = ((const struct vdbe_value *)operand)->db;
-    struct sql_engine *engine;
-    size_t at = 0;
+    struct sql_engine *engine = db ? sql_engine_of(db) : NULL;
+    uint16_t seen = sql_cell_seen(&(struct sql_cell){.type = SQLITE_TEXT, .bytes = text});
 
-    while (at < text.size && memchr(" +-.", text.data[at], 4))
-        at++;
-    if (!db || !(engine = sql_engine_of(db)))
+    if (!engine)
         return;
-    engine->has_mixed_types |= at < text.size && text.data[at] >= '0' && text.data[at] <= '9';
-    engine->has_compared_words = true;
+    engine->has_mixed_codes |= (seen & (SEEN_OTHER_NUMBER | SEEN_AMOUNT)) != 0;
+    engine->has_mixed_types |=
+        (seen & SEEN_DIGITS) ||
+        ((seen & SEEN_OTHER_NUMBER) && type_is_number(sqlite3_value_type(operand)) &&
+         sqlite3_value_double(operand) == sql_real(text));
 }
 
 static struct slice value_text(sqlite3_value *value)
@@ -39,9 +41,9 @@ __attribute__((used)) int __wrap_sqlite3MemCompare(sqlite3_value *a, sqlite3_val
     int first = sqlite3_value_type(a), second = sqlite3_value_type(b);
 
     if (first == SQLITE_TEXT && type_is_number(second))
-        compare_notice(a, value_text(a));
+        compare_notice(b, value_text(a));
     else if (second == SQLITE_TEXT && type_is_number(first))
-        compare_notice(b, value_text(b));
+        compare_notice(a, value_text(b));
     return __real_sqlite3MemCompare(a, b, collation);
 }
 

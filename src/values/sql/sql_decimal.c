@@ -99,18 +99,25 @@ static void decimal_return(sqlite3_context *context, struct sql_cell cell)
                             SQLITE_TRANSIENT);
 }
 
-static void decimal_refuse(sqlite3_context *context, sqlite3_value *name, struct slice text)
+/* Returns how many bytes of a text an error message shows. */
+static int quoted_size(struct slice text)
 {
-    const uint8_t *column = sqlite3_value_text(name);
     size_t size = text.size < QUOTED_MAX ? text.size : QUOTED_MAX;
-    char *message;
 
     while (size > 0 && size < text.size && (text.data[size] & 0xc0) == 0x80)
         size--;
+    return (int)size;
+}
+
+static void decimal_refuse(sqlite3_context *context, sqlite3_value *name, struct slice text)
+{
+    const uint8_t *column = sqlite3_value_text(name);
+    char *message;
+
     message = sqlite3_mprintf("%.32s has the text '%.*s', which is not a plain number; begin WHERE "
                               "with typeof(\"%.32w\") <> 'text' to skip such rows, or write "
                               "\"%.32w\" || '' for the text",
-                              column, (int)size, text.data, column, column);
+                              column, quoted_size(text), text.data, column, column);
     if (message)
         sqlite3_result_error(context, message, -1);
     else
@@ -182,23 +189,34 @@ static void decimal_check(sqlite3_context *context, int, sqlite3_value **values)
         sqlite3_result_value(context, values[0]);
 }
 
-/* "#plain"(x) returns a value from JSON, and fails if that is a number in a string. */
+/* "#plain"(x, bits) returns a value from JSON or from split, and fails if it has one of those bits
+ * of `seen`. If words are refused, empty text is a missing value. */
 static void decimal_plain(sqlite3_context *context, int, sqlite3_value **values)
 {
-    struct sql_cell cell = sql_cell_of(values[0]);
+    struct sql_cell cell = sql_cell_of(values[0]), inner = cell;
+    unsigned refused = (unsigned)sqlite3_value_int(values[1]), seen = sql_cell_seen(&cell);
+    bool is_quoted = (seen & SEEN_WORDS) && cell.bytes.size > 2 && cell.bytes.data[0] == '"' &&
+                     cell.bytes.data[cell.bytes.size - 1] == '"';
+    const char *advice = "it is unclear whether to compare it as a number or as text; append + 0 "
+                         "for the number, or || '' for the text";
     char message[256];
 
-    if (!(sql_cell_seen(&cell) & (SEEN_DIGITS | SEEN_OTHER_NUMBER))) {
-        sqlite3_result_value(context, values[0]);
-        return;
+    if (is_quoted) {
+        inner.bytes = slice_of(cell.bytes.data + 1, cell.bytes.size - 2);
+        seen |= sql_cell_seen(&inner);
+        advice = "its quotes are part of that text; write ->> instead of -> to remove them";
+    } else if (seen & SEEN_WORDS) {
+        advice = "it is not a plain number; skip such rows with typeof or GLOB, or CAST it AS "
+                 "numeric to use its leading digits";
     }
-    sqlite3_snprintf(sizeof(message), message,
-                     "->>, json_extract or json_each returns the string '%.*s', and it is unclear "
-                     "whether to compare it as a number or as text; append + 0 for the number, or "
-                     "|| '' for the text",
-                     (int)(cell.bytes.size < QUOTED_MAX ? cell.bytes.size : QUOTED_MAX),
-                     cell.bytes.data);
-    sqlite3_result_error(context, message, -1);
+    if (seen & refused) {
+        sqlite3_snprintf(sizeof(message), message,
+                         "a JSON function or split returns the string '%.*s', and %s",
+                         quoted_size(cell.bytes), cell.bytes.data, advice);
+        sqlite3_result_error(context, message, -1);
+    } else if (!(refused & SEEN_WORDS) || !cell_is_blank(&cell)) {
+        sqlite3_result_value(context, values[0]);
+    }
 }
 
 int sql_decimal_register(sqlite3 *db)
@@ -208,7 +226,7 @@ int sql_decimal_register(sqlite3 *db)
         int arguments;
         sql_function *call;
     } FUNCTIONS[] = {{"#pair", 1, decimal_pair},     {"#stored", 1, decimal_stored},
-                     {"#number", 1, decimal_number}, {"#plain", 1, decimal_plain},
+                     {"#number", 1, decimal_number}, {"#plain", 2, decimal_plain},
                      {"#rank", 2, decimal_rank},     {"#check", 2, decimal_check}};
     int code = SQLITE_OK;
 

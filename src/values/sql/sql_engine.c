@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "sql_private.h"
+#include "sql_sqlite.h"
 
 #define UNIX_EPOCH_JULIAN_MS 210866760000000ll
 #define CANCEL_CHECK_STEPS 32 /* few, because one step on long strings takes milliseconds */
@@ -135,6 +135,8 @@ bool sql_engine_open(struct sql_engine *engine)
         return sql_engine_fail(engine);
     db = engine->db;
     (void)sqlite3_limit(db, SQLITE_LIMIT_LENGTH, SQL_VALUE_MAX);
+    /* A Bloom filter would skip the comparisons that sql_compare.c must see. */
+    (void)sqlite3_test_control(SQLITE_TESTCTRL_OPTIMIZATIONS, db, VDBE_BLOOM_FILTER);
     sqlite3_progress_handler(db, CANCEL_CHECK_STEPS, engine_is_cancelled, engine->work);
     if (sqlite3_exec(db, "PRAGMA temp_store = MEMORY", NULL, NULL, NULL) ||
         sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL) ||

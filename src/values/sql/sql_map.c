@@ -120,7 +120,7 @@ static bool mapping_evaluate(struct mapping *mapping)
         (void)sql_engine_fail(engine);
     write_u32(&(struct writer){.data = out->data + count_at, .capacity = 4}, rows);
     out->data[4 * (COUNT_MIXED + 1)] = engine->has_mixed_types; /* the last byte of that count */
-    out->data[4 * (COUNT_WORDS + 1)] = engine->has_compared_words;
+    out->data[4 * (COUNT_CODES + 1)] = engine->has_mixed_codes;
     out->data[4 * (COUNT_ROUNDED + 1)] = engine->has_rounded;
     return is_ok;
 }

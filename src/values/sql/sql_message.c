@@ -5,6 +5,7 @@
 #include "text.h"
 
 #define SEEN_STRINGS (SEEN_IN_HASH | SEEN_QUOTED)
+#define TAKES_AS_NUMBER (USE_ARITHMETIC | USE_NUMBER_RANGE)
 #define NO_COLUMN "no such column: "
 /* Newer versions of SQLite write: no such column: "x" - should this be a string literal...? */
 #define ADVICE "\" - should this be a string literal"
@@ -326,8 +327,9 @@ static bool column_needs_checks(const struct sql_column *column, unsigned seen)
         (!(seen & SEEN_WORDS) || (seen & SEEN_STRINGS)))
         return true;
     if (seen & SEEN_WORDS)
-        return (calculates && (seen & (SEEN_STRINGS | SEEN_AMOUNT))) ||
-               (compares && (seen & SEEN_STRINGS));
+        return (column->uses & TAKES_AS_NUMBER) || (compares && (seen & SEEN_STRINGS)) ||
+               (compares && (seen & SEEN_NUMBER) &&
+                (column->uses & (USE_EXTREME | USE_EXPRESSION)));
     if (!(seen & SEEN_BLANK))
         return false;
     if (seen & (SEEN_NUMBER | SEEN_DIGITS | SEEN_OTHER_NUMBER))
@@ -391,15 +393,6 @@ static bool column_needs_digits(const struct sql_column *column)
             ((column->uses & NEEDS_NUMBER) && !(column->uses & USE_ORDER)));
 }
 
-/* Returns whether a condition such as `price > 100` has met amounts such as $9, or words among
- * numeric strings. SQLite takes them for greater than every number. */
-static bool column_ranks_words(const struct sql_input *input, const struct sql_column *column)
-{
-    return input->counts[COUNT_WORDS] > 0 && !column->is_key && (column->seen & SEEN_WORDS) &&
-           (column->seen & (SEEN_STRINGS | SEEN_AMOUNT)) && (column->uses & USE_NUMBER) &&
-           (column->uses & USE_ORDER);
-}
-
 static bool column_refuse_text(const struct sql_table *table, const struct sql_column *column,
                                struct sql_error *error)
 {
@@ -439,8 +432,7 @@ static bool column_check(const struct sql_plan *plan, const struct sql_input *in
         return may_repeat && column_may_be_text(column)
                    ? column_read_as_text(column)
                    : column_refuse(&input->table, column, error);
-    if (!column->is_numeric &&
-        (column_needs_checks(column, column->seen) || column_ranks_words(input, column)))
+    if (!column->is_numeric && column_needs_checks(column, column->seen))
         return column_refuse_text(&input->table, column, error);
     return true;
 }
@@ -467,76 +459,57 @@ bool sql_check_types(struct sql_plan *plan, bool may_repeat, bool is_last_chance
     return is_ok;
 }
 
-/* Returns a description if the statement takes text for numbers, or numbers for text. */
-static const char *column_fault(const struct sql_plan *plan, const struct sql_column *column)
-{
-    unsigned as_number = column->is_key || column->is_numeric ? 0 : USE_NUMBER;
-    bool is_time = column->is_needed && (strcasecmp(column->name, "modified") == 0 ||
-                                         strcasecmp(column->name, "expires") == 0);
+/* --- results that may be wrong */
 
+/* Returns what a column has and what to write instead, if the statement misreads its values. */
+static const char *column_fault(const struct sql_column *column, bool is_checked)
+{
+    if (!column->is_needed)
+        return NULL;
     if (column->is_key && (column->uses & USE_NUMBER_LIST))
         return "text, which equals no number from json_each; pass the keys as strings";
-    if ((column->seen & SEEN_NUMBER) && ((column->uses & (USE_EQUALS_TEXT | USE_RANGE_OF_TEXT)) ||
-                                         column_meets_digits(plan, column)))
-        return "numbers, which equal no text; use numbers on both sides, or CAST the text AS "
-               "numeric";
-    if ((column->seen & SEEN_NUMBER) && (column->uses & USE_QUOTED_BOOLEAN))
+    if (column->is_key && (column->uses & USE_NUMBER_RANGE))
+        return "text, but is compared with a number; write CAST(key AS numeric) for its number, or "
+               "quote the bound for byte order";
+    if ((column->seen & SEEN_NUMBER) &&
+        (column->uses & (USE_QUOTED_BOOLEAN | USE_NUMBER)) == USE_QUOTED_BOOLEAN)
         return "numbers or booleans, which equal no text; write true and false without quotes";
-    if ((column->seen & SEEN_DIGITS) &&
-        (column->uses & (as_number | (column->is_text ? 0 : USE_ORDER))))
-        return "numbers stored as text, which sort alphabetically and equal no number; CAST them "
-               "AS numeric";
-    if ((column->seen & SEEN_TEXT) && (column->uses & as_number))
-        return "text, but is compared with a number; all text counts as greater";
-    if ((column->seen & SEEN_WORDS) && (column->uses & USE_ARITHMETIC) &&
-        !(column->is_numeric && column->is_checked))
-        return "text that is not a number; a calculation uses only its leading digits, so that "
-               "'12 kg' counts as 12 and 'n/a' as 0";
-    if (column->seen & SEEN_ROUNDED)
-        return "numbers of more than 17 digits, which are rounded; value -> '$.\"FIELD\"' is their "
-               "exact text";
-    if ((column->seen & SEEN_ESCAPED) && (column->uses & USE_CHARACTERS))
-        return "JSON with escapes such as K\\u00f6ln, which is searched and grouped as it is "
-               "written; ->> and json_each decode strings";
-    if (is_time && (column->uses & USE_OTHER_TIME))
+    if ((column->seen & SEEN_NUMBER) && (column->uses & USE_RANGE_OF_TEXT))
+        return "numbers, which equal no text; append + 0 to both sides to compare numbers, or || "
+               "'' to compare text";
+    if ((column->seen & SEEN_WORDS) && (column->uses & TAKES_AS_NUMBER) && !is_checked)
+        return "text that is not a plain number, and this statement would take it for one; CAST it "
+               "AS numeric to use its leading digits";
+    if ((column->seen & SEEN_ESCAPED) && (column->uses & USE_ESCAPABLE))
+        return "JSON with escapes such as K\\u00f6ln, which the pattern would miss; search the "
+               "strings from ->> or json_tree";
+    if ((column->uses & USE_OTHER_TIME) &&
+        (strcasecmp(column->name, "modified") == 0 || strcasecmp(column->name, "expires") == 0))
         return "times such as '2026-01-31 08:00:00.000', which are compared as text; convert the "
                "other side with datetime()";
     return NULL;
 }
 
-/* Warns of the columns of a table, unless the same column of `origin` has the same fault. */
-static bool warn_of_types(struct buffer *out, const struct sql_plan *plan,
-                          const struct sql_table *table, const struct sql_table *origin)
+/* Checks the columns of a table, which is the namespace `origin` or the output of its map. */
+static bool table_check(const struct sql_plan *plan, const struct sql_engine *engine,
+                        const struct sql_table *table, const struct sql_table *origin)
 {
-    for (const struct sql_column *column = table->columns; column < table->columns + table->count;
-         column++) {
-        const char *fault = column_fault(plan, column);
-        const struct sql_column *same =
-            fault && origin ? sql_column_find(origin, slice_text(column->name)) : NULL;
-        char text[384];
+    array_each (const struct sql_column, column, table->columns, table->count) {
+        const struct sql_column *source =
+            table == origin ? column : sql_column_find(origin, slice_text(column->name));
+        const char *fault =
+            column_fault(column, source && source->is_numeric && source->is_checked);
 
-        if (!fault || (same && column_fault(plan, same) == fault))
-            continue;
-        (void)snprintf(text, sizeof(text), "%s.%.64s has %s", table->name, column->name, fault);
-        if (!warning_put(out, text))
-            return false;
-    }
-    return true;
-}
-
-static bool warn_of_aliases(struct buffer *out, const struct work *work,
-                            const struct sql_text *statement, const struct sql_table *table)
-{
-    char text[320];
-
-    for (uint32_t i = 0; i < table->count && !work->is_cancelled; i++) {
-        if (!sql_usage_misses_alias(statement, &table->columns[i]))
-            continue;
-        (void)snprintf(text, sizeof(text),
-                       "%.64s is both a column and the alias of an aggregate; in HAVING and in "
-                       "expressions it means the column of one row, so choose another alias",
-                       table->columns[i].name);
-        return memmem(out->data, out->size, text, strlen(text)) || warning_put(out, text);
+        if (engine->work->is_cancelled)
+            break;
+        if (fault)
+            return sql_fail(engine->error, STATUS_BAD, "%s.%.64s has %s", table->name, column->name,
+                            fault);
+        if (sql_usage_misses_alias(table == origin ? &plan->given : &plan->given_reduce, column))
+            return sql_fail(engine->error, STATUS_BAD,
+                            "%.64s is both a column and the alias of an aggregate, and HAVING or "
+                            "an expression would use the column of one row: choose another alias",
+                            column->name);
     }
     return true;
 }
@@ -567,36 +540,62 @@ static bool tables_are_misaligned(const struct sql_table *first, const struct sq
     }
 }
 
+/* Returns whether a SELECT with * reads a table first, or is in a compound if `table` is NULL. */
+static bool text_has_star(const struct sql_text *text, const struct sql_table *table)
+{
+    bool is_star = false;
+
+    for (const struct sql_token *token = text->first; token < text->end; token++) {
+        is_star |=
+            sql_token_is_star(token) && !(token->open && sql_token_is(token->open - 1, "exists"));
+        if (!is_star || !sql_token_is_from(token))
+            continue;
+        if (table ? sql_name_equal(token[1].name, table->name) : sql_is_in_compound(token))
+            return true;
+        is_star = false;
+    }
+    return false;
+}
+
 /* A compound statement pairs columns by their position, which documents do not define. */
 static bool plan_pairs_other_fields(const struct sql_plan *plan)
 {
-    if (!plan->has_star ||
-        !sql_tokens_find(plan->given.first, plan->given.end, "union except intersect"))
+    if (plan->input_count < 2 || !text_has_star(&plan->given, NULL))
         return false;
     for (uint32_t i = 0; i < plan->input_count; i++)
         for (uint32_t j = 0; j < i; j++)
-            if (tables_are_misaligned(&plan->inputs[i].table, &plan->inputs[j].table))
+            if (tables_are_misaligned(&plan->inputs[i].table, &plan->inputs[j].table) &&
+                text_has_star(&plan->given, &plan->inputs[i].table) &&
+                text_has_star(&plan->given, &plan->inputs[j].table))
                 return true;
     return false;
 }
 
-static bool warn_of_statement(struct buffer *out, const struct sql_plan *plan)
+/* Returns whether a statement has one of some words, or a range. */
+static bool text_compares(const struct sql_text *text, const char *words)
 {
-    bool is_ok = true;
+    for (const struct sql_token *token = text->first; token < text->end; token++)
+        if (sql_token_is(token, words) || sql_token_is(token, "between in min max") ||
+            (sql_token_is(token, "<") && !sql_token_is(token + 1, ">")) ||
+            (sql_token_is(token, ">") && !sql_token_is(token - 1, "- < >")))
+            return true;
+    return false;
+}
 
-    if (plan_pairs_other_fields(plan))
-        is_ok = warning_put(out, "SELECT * gives these namespaces different columns, or another "
-                                 "order, and a compound statement pairs them by position; name the "
-                                 "columns");
-    if (is_ok && plan->input_count > 0 && sql_usage_misses_key_alias(&plan->given))
-        is_ok = warning_put(out, "GROUP BY key means the built-in column and not the alias, so "
-                                 "choose another alias");
-    if (is_ok &&
-        (sql_dialect_uses_zone(&plan->bound) || sql_dialect_uses_zone(&plan->bound_reduce)))
-        is_ok =
-            warning_put(out, "'localtime' and 'utc' change nothing, because local time is UTC at "
-                             "every peer; write an offset such as '+9 hours'");
-    return is_ok;
+/* Returns whether a comparison of a number with text may have decided the result. SQLite also
+ * compares values to group them, which is harmless. So is finding that 7 is not '555-1234'. */
+static bool plan_confuses_types(const struct sql_plan *plan, const struct sql_engine *engine)
+{
+    bool is_mixed = engine->has_mixed_types, has_codes = engine->has_mixed_codes;
+    const char *words;
+
+    array_each (const struct sql_input, input, plan->inputs, plan->input_count) {
+        is_mixed |= input->counts[COUNT_MIXED] > 0;
+        has_codes |= input->counts[COUNT_CODES] > 0;
+    }
+    words = is_mixed ? "= < is case nullif using natural union except intersect" : "";
+    return (is_mixed || has_codes) &&
+           (text_compares(&plan->bound, words) || text_compares(&plan->bound_reduce, words));
 }
 
 static bool plan_mentions(const struct sql_plan *plan, const char *name)
@@ -605,22 +604,101 @@ static bool plan_mentions(const struct sql_plan *plan, const char *name)
            sql_tokens_name(plan->given_reduce.first, plan->given_reduce.end, slice_text(name));
 }
 
-/* Appends "$.size" and the like to `text` for each field that a built-in column hides, if the
- * statement names only the column. Returns whether there is one. */
+/* Returns whether a built-in column hides a field, and the statement names only the column. */
+static bool column_hides_field(const struct sql_plan *plan, const struct sql_column *column)
+{
+    char field[16];
+
+    (void)snprintf(field, sizeof(field), "$.%s", column->name);
+    return column->is_needed && (column->seen & SEEN_FIELD) && plan_mentions(plan, column->name) &&
+           !plan_mentions(plan, field);
+}
+
+/* Fails if `size`, `modified` or `expires` may mean a field. It does not if it is only returned
+ * together with the whole value, as in an export. */
+static bool table_check_hidden(const struct sql_plan *plan, const struct sql_table *table,
+                               struct sql_error *error)
+{
+    for (unsigned i = SQL_MODIFIED; i <= SQL_EXPIRES; i++) {
+        const char *name = table->columns[i].name;
+
+        if (column_hides_field(plan, &table->columns[i]) &&
+            (table->columns[i].uses != USE_RETURNED ||
+             !(table->columns[SQL_VALUE].uses & USE_RETURNED)))
+            return sql_fail(
+                error, STATUS_BAD,
+                "%s.%s is both a built-in column and a field: write \"$.%s\" for the "
+                "field; in a statement that has \"$.%s\" too, %s is the built-in column",
+                table->name, name, name, name, name);
+    }
+    return true;
+}
+
+bool sql_check_result(const struct sql_plan *plan, const struct sql_engine *engine)
+{
+    const char *fault = NULL;
+
+    array_each (const struct sql_input, input, plan->inputs, plan->input_count)
+        if (!table_check_hidden(plan, &input->table, engine->error) ||
+            !table_check(plan, engine, &input->table, &input->table) ||
+            (plan->is_map_reduce && !table_check(plan, engine, &input->output, &input->table)))
+            return false;
+    if (plan_pairs_other_fields(plan))
+        fault = "SELECT * gives these namespaces different columns, or another order, and a "
+                "compound statement pairs them by position; name the columns";
+    else if (plan->input_count > 0 && sql_usage_misses_key_alias(&plan->given))
+        fault =
+            "GROUP BY key would use the built-in column and not the alias: choose another alias";
+    else if (sql_dialect_uses_zone(&plan->bound) || sql_dialect_uses_zone(&plan->bound_reduce))
+        fault = "'localtime' and 'utc' need your time zone, which the peers do not know; write an "
+                "offset such as '+9 hours'";
+    else if (plan_confuses_types(plan, engine))
+        fault = "the statement compares a number with text such as '25', which equals no number; "
+                "append + 0 to the text to compare numbers, or || '' to the number to compare text";
+    return !fault || sql_fail(engine->error, STATUS_BAD, "%s", fault);
+}
+
+/* --- warnings */
+
+static bool warn_of_columns(struct buffer *out, const struct sql_plan *plan,
+                            const struct sql_table *table)
+{
+    array_each (const struct sql_column, column, table->columns, table->count) {
+        const char *fault = NULL;
+        char text[384];
+
+        if (column->seen & SEEN_ROUNDED)
+            fault = "numbers of more than 17 digits, which are rounded; value -> '$.\"FIELD\"' is "
+                    "their exact text";
+        else if ((column->seen & SEEN_ESCAPED) && (column->uses & USE_CHARACTERS))
+            fault = "JSON with escapes such as K\\u00f6ln, which is searched and grouped as it is "
+                    "written; ->> and json_each decode strings";
+        else if ((column->seen & (SEEN_WORDS | SEEN_NUMBER | SEEN_STRINGS)) == SEEN_WORDS &&
+                 (column->uses & USE_NUMBER) && !column->is_key && !column->is_numeric)
+            fault = "only text, which equals no number";
+        else if ((column->seen & SEEN_NUMBER) && column_meets_digits(plan, column) &&
+                 sql_tokens_find(plan->bound.first, plan->bound.end,
+                                 "group distinct limit union except intersect"))
+            fault = "numbers, which may be compared with text such as '25', and equal none; "
+                    "append + 0 to the text"; /* sql_compare.c sees only one column of an index */
+        else
+            continue;
+        (void)snprintf(text, sizeof(text), "%s.%.64s has %s", table->name, column->name, fault);
+        if (!warning_put(out, text))
+            return false;
+    }
+    return true;
+}
+
+/* Appends "$.key" and the like to `text` for each hidden field. Returns whether there is one. */
 static bool shadowed_put(const struct sql_plan *plan, const struct sql_table *table, char *text,
                          size_t capacity)
 {
     size_t size = strlen(text);
 
-    for (const struct sql_column *column = table->columns; column < table->columns + SQL_BUILT_IN;
-         column++) {
-        char field[16];
-
-        (void)snprintf(field, sizeof(field), "$.%s", column->name);
-        if (column->is_needed && (column->seen & SEEN_FIELD) && plan_mentions(plan, column->name) &&
-            !plan_mentions(plan, field))
-            (void)snprintf(text + strlen(text), capacity - strlen(text), " \"%s\"", field);
-    }
+    array_each (const struct sql_column, column, table->columns, SQL_BUILT_IN)
+        if (column_hides_field(plan, column))
+            (void)snprintf(text + strlen(text), capacity - strlen(text), " \"$.%s\"", column->name);
     return strlen(text) > size;
 }
 
@@ -633,16 +711,11 @@ bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, 
         [COUNT_SHADOWED] = "with a field that has the name of a built-in column; to read it, write",
         [COUNT_AMBIGUOUS] =
             "with several fields for one column, whose names differ at most in case"};
-    const struct work *work = engine->work;
-    bool is_ok = buffer_append(out, "[", 1), is_mixed = engine->has_mixed_types,
-         is_rounded = engine->has_rounded, is_explained = false;
+    bool is_ok = buffer_append(out, "[", 1), is_rounded = engine->has_rounded;
 
     array_each (const struct sql_input, input, plan->inputs, plan->input_count) {
         is_ok = is_ok && warn_of_absence(out, plan, input);
-        is_mixed |= input->counts[COUNT_MIXED] > 0;
         is_rounded |= input->counts[COUNT_ROUNDED] > 0;
-        for (uint32_t i = 0; i < input->table.count; i++)
-            is_explained |= column_fault(plan, &input->table.columns[i]) != NULL;
         for (unsigned i = COUNT_SIBLINGS; is_ok && i < COUNT_MIXED; i++) {
             char text[256];
 
@@ -654,18 +727,10 @@ bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, 
             if (i != COUNT_SHADOWED || shadowed_put(plan, &input->table, text, sizeof(text)))
                 is_ok = warning_put(out, text);
         }
-        is_ok = is_ok && warn_of_types(out, plan, &input->table, NULL) &&
-                (!plan->is_map_reduce ||
-                 (warn_of_types(out, plan, &input->output, &input->table) &&
-                  warn_of_aliases(out, work, &plan->given_reduce, &input->output))) &&
-                warn_of_aliases(out, work, &plan->given, &input->table);
+        is_ok = is_ok && warn_of_columns(out, plan, &input->table);
     }
-    if (is_ok && is_mixed && !is_explained)
-        is_ok =
-            warning_put(out, "the statement compares a number with text such as '25', which "
-                             "equals no number and counts as greater; CAST the text AS numeric");
     if (is_ok && is_rounded)
         is_ok = warning_put(out, "a JSON function reads numbers of more than 17 digits, which are "
                                  "rounded; the operator -> returns their exact text");
-    return is_ok && warn_of_statement(out, plan) && buffer_append(out, "]", 1);
+    return is_ok && buffer_append(out, "]", 1);
 }

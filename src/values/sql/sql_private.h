@@ -98,6 +98,8 @@ enum {
     USE_EXTREME = 65536,        /* passes it to min or max */
     USE_PRESENCE = 131072,      /* counts it, or casts it to a number */
     USE_DEFAULT = 262144,       /* gives it a number as its default, as in coalesce(x, 0) */
+    USE_NUMBER_RANGE = 524288, /* compares it by < or > with something that is certainly a number */
+    USE_ESCAPABLE = 1048576,   /* searches it for a character that JSON encoders may escape */
 };
 
 #define NEEDS_NUMBER (USE_NUMBER | USE_EXPRESSION | USE_ORDER)
@@ -237,7 +239,7 @@ enum sql_count {
     COUNT_AMBIGUOUS, /* documents with two spellings of a needed column */
     COUNT_MIXED,     /* maps that ended with `has_mixed_types` set in their engine */
     COUNT_ROUNDED,   /* the same for `has_rounded` */
-    COUNT_WORDS,     /* the same for `has_compared_words` */
+    COUNT_CODES,     /* the same for `has_mixed_codes` */
     SQL_COUNTS
 };
 
@@ -266,10 +268,10 @@ struct sql_engine {
         sqlite3_stmt *statement;
     } guards[SQL_GUARDS];
     struct sql_document *documents[SQL_DOCUMENTS]; /* parsed JSON, most recently used first */
-    bool has_mixed_types;    /* a statement has compared a number with text that begins like one */
-    bool has_compared_words; /* or with any text */
-    bool has_rounded;        /* a JSON function has returned a number without all of its digits */
-    bool may_hash_groups;    /* the statement that is being prepared needs its groups in no order */
+    bool has_mixed_types; /* a number was compared with a plain decimal, or a code of that value */
+    bool has_mixed_codes; /* or with another code, an amount or a date */
+    bool has_rounded;     /* a JSON function has returned a number without all of its digits */
+    bool may_hash_groups; /* the statement that is being prepared needs its groups in no order */
     struct sql_table *observed; /* each of their columns that a statement names becomes needed */
     uint32_t observed_count;
     uint64_t wall_ms, memory;
@@ -444,11 +446,12 @@ enum sql_token_kind {
 
 struct sql_token {
     enum sql_token_kind kind;
-    uint32_t depth;               /* of the parentheses around it */
-    struct slice text;            /* as written */
-    struct slice name;            /* without quotes */
-    const struct sql_token *open; /* the innermost of those parentheses, or NULL */
-    bool is_in_from;              /* the list that it is in, or begins, is that of a FROM clause */
+    uint32_t depth;                /* of the parentheses around it */
+    struct slice text;             /* as written */
+    struct slice name;             /* without quotes */
+    const struct sql_token *open;  /* the innermost of those parentheses, or NULL */
+    bool is_in_from;               /* the list that it is in, or begins, is that of a FROM clause */
+    const struct sql_token *table; /* of a column: its namespace or function, or NULL if unknown */
 };
 
 /* A statement. Tokens of the kind TOKEN_END come before the first token and after the last. */
@@ -478,6 +481,12 @@ bool sql_token_is_name(const struct sql_token *token);
 bool sql_token_defines_name(const struct sql_token *name);
 /* Returns false only if SQLite's grammar rules out that a token refers to a column. */
 bool sql_token_may_be_column(const struct sql_token *token);
+/* Returns whether a name is certainly a column of another table than this one. */
+bool sql_token_is_foreign(const struct sql_token *name, const struct sql_table *table);
+/* Returns whether a name is certainly a column of json_each or json_tree. */
+bool sql_token_is_of_json_table(const struct sql_token *name);
+/* Returns the BETWEEN whose bounds a token separates, or NULL. */
+const struct sql_token *sql_token_between(const struct sql_token *token);
 /* Returns the first token from `from` to `to` that sql_token_is accepts, or NULL. */
 const struct sql_token *sql_tokens_find(const struct sql_token *from, const struct sql_token *to,
                                         const char *words);
@@ -516,6 +525,8 @@ bool sql_usage_compares(const struct sql_text *text, const char *a, const char *
 /* Returns USE_CHARACTERS or USE_ARITHMETIC if SQLite converts the operand between two tokens to
  * text or to a number, and otherwise 0. */
 unsigned sql_usage_conversion(const struct sql_token *before, const struct sql_token *after);
+/* Returns whether the operand that begins or ends at a token is certainly a number. */
+bool sql_usage_is_number(const struct sql_token *token);
 /* Returns whether `open` is the parenthesis of a coalesce or ifnull that ends with a number. */
 bool sql_usage_has_default(const struct sql_token *open);
 /* Returns whether the subquery that begins at the parenthesis `open` is a table. */
@@ -586,6 +597,11 @@ bool sql_split_knows(const char *aggregate);
 
 /* --- sql_rewrite.c */
 
+/* Returns whether a token is in a SELECT of a compound statement. */
+bool sql_is_in_compound(const struct sql_token *token);
+/* Returns whether the ORDER BY of a SELECT, or of its compound statement, sorts the result column
+ * that contains a token. The token has the depth of that SELECT. */
+bool sql_is_sorted_result(const struct sql_token *token);
 /* Returns whether the statement can be rewritten for a column, and sets its `is_checked`. */
 bool sql_rewrite_fits(const struct sql_plan *plan, struct sql_column *column);
 /* Sets `run` and `run_reduce` for the columns with `is_numeric`, and for the values from JSON that
@@ -656,9 +672,12 @@ void sql_describe_unknown(struct sql_input *input, struct slice namespaces);
  * rows are about to be sent although some documents have not been read. */
 bool sql_check_types(struct sql_plan *plan, bool may_repeat, bool is_last_chance,
                      struct sql_error *error);
+/* Fails if the result so far may be wrong, because the statement confuses numbers with text or has
+ * a name with two meanings. */
+bool sql_check_result(const struct sql_plan *plan, const struct sql_engine *engine);
 /* Returns whether documents that were not read could decide if a column's empty text is NULL. */
 bool sql_blanks_are_in_doubt(const struct sql_table *table);
-/* Appends the warnings of a finished query as a JSON array, unless its work is cancelled. */
+/* Appends the warnings of a finished query as a JSON array. */
 bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, struct buffer *out);
 
 #endif

@@ -359,6 +359,8 @@ static void query_reduce(struct query *query)
     }
     if (code != SQLITE_DONE)
         (void)sql_engine_fail(&query->engine);
+    else
+        (void)sql_check_result(plan, &query->engine);
     (void)sqlite3_finalize(statement);
     free(cells);
     for (uint32_t i = 0; i < plan->input_count; i++) {
@@ -396,7 +398,7 @@ static void query_plan(struct query *query)
     struct sql_input *wanted;
 
     query->is_listing = query->engine.has_mixed_types = query->engine.has_rounded = false;
-    query->engine.has_compared_words = false;
+    query->engine.has_mixed_codes = false;
     for (uint32_t i = 0; i < plan->input_count; i++)
         buffer_clear(&plan->inputs[i].cells, 0);
     if (sql_plan(plan, &query->engine, &query->base.columns, &wanted) == PLAN_FAILED)

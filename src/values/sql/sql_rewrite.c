@@ -11,13 +11,15 @@
  * Those functions return other values unchanged, so a name that means something else in another
  * scope does no harm.
  *
- * A separate pass follows the results of ->>, json_extract and json_each in the same way. It wraps
- * those that are sorted or compared in "#plain", and inserts nothing else. */
+ * A separate pass follows the results of ->, ->>, json_extract, json_each and split in the same
+ * way. It wraps those that are sorted, compared or added in "#plain", and inserts nothing else. */
 #include "sql_private.h"
 
 #define MENTIONS_MAX 1000u /* each one may take a pass over the statement */
+#define MATCHED_MAX 4096   /* tokens of ORDER BY that are compared with one result column */
 #define COMPOUND "union except intersect"
 #define TERM_ENDS ", ) from where group having window order limit " COMPOUND
+#define NUMBER_TEXT (SEEN_DIGITS | SEEN_OTHER_NUMBER)
 #define OPERATORS "and or not is in like glob match regexp between isnull notnull collate escape"
 #define TEXT_FUNCTIONS                                                                             \
     "replace instr trim ltrim rtrim quote unicode json_quote json_array json_object json_set "     \
@@ -39,6 +41,7 @@ enum wrap {
 struct mark {
     bool is_followed, is_done;    /* the token is a name that may have a value of the column */
     uint8_t opens, closes;        /* bits of enum wrap, before and after the token */
+    uint16_t refused;             /* the bits of `seen` for the "#plain" that closes here */
     bool needs_alias;             /* the name is a result column that "#plain" would rename */
     const struct sql_token *name; /* for the error messages of the functions that close here */
 };
@@ -59,6 +62,7 @@ struct flow {
     const struct sql_token *origin; /* the first token of the expression that ends with `name` */
     bool is_mixed;                  /* it may have another value instead, as from coalesce */
     bool is_number;                 /* it has been converted, so that its stored text is lost */
+    bool is_json;                   /* it comes from ->, so that a string has quotes */
 };
 
 static struct mark *rewriter_mark(const struct rewriter *rewriter, const struct sql_token *token)
@@ -115,13 +119,14 @@ static struct flow flow_at(const struct sql_token *name)
     return (struct flow){.name = name, .first = first, .last = name, .origin = first};
 }
 
-/* In the pass for JSON, makes the origin of a flow fail if it is a number in a string. */
-static void flow_require_plain(struct rewriter *rewriter, const struct flow *flow)
+/* In the pass for JSON, makes the origin of a flow fail if it has one of these bits of `seen`. */
+static void flow_refuse(struct rewriter *rewriter, const struct flow *flow, uint16_t seen)
 {
     if (!rewriter->follows_json)
         return;
     rewriter_mark(rewriter, flow->origin)->opens |= 1u << WRAP_PLAIN;
     rewriter_mark(rewriter, flow->name)->closes |= 1u << WRAP_PLAIN;
+    rewriter_mark(rewriter, flow->name)->refused |= seen;
     rewriter->has_plain = true;
 }
 
@@ -176,7 +181,7 @@ static bool flow_leave_call(struct rewriter *rewriter, struct flow *flow,
     }
     if (is_extreme) {
         flow_skip_blank(rewriter, flow, WRAP_CHECK);
-        flow_require_plain(rewriter, flow);
+        flow_refuse(rewriter, flow, NUMBER_TEXT);
     }
     if (sql_usage_has_default(open))
         flow_skip_blank(rewriter, flow, WRAP_FILLED);
@@ -265,29 +270,139 @@ static void rewriter_follow_list(struct rewriter *rewriter, const struct sql_tok
         rewriter_follow(rewriter, name->name);
 }
 
-/* Returns whether the ORDER BY of a SELECT has the position or the alias of a result column. */
-static bool flow_is_sorted_result(const struct flow *flow, const struct sql_token *select)
+bool sql_is_in_compound(const struct sql_token *token)
 {
-    const struct sql_token *alias = flow_alias(flow), *term = rewrite_find(select, 1, "order");
+    return rewrite_find(token, -1, COMPOUND) || rewrite_find(token, 1, COMPOUND);
+}
+
+/* Returns the first SELECT of the compound statement that has a SELECT. */
+static const struct sql_token *rewrite_first_select(const struct sql_token *select)
+{
+    const struct sql_token *first = select;
+
+    for (; select->kind != TOKEN_END && select->depth >= first->depth; select--)
+        first = select->depth == first->depth && sql_token_is(select, "select") ? select : first;
+    return first;
+}
+
+/* The tokens of one item of a list, and the token after them. */
+struct item {
+    const struct sql_token *first, *end;
+};
+
+/* Returns the item that begins at a token, and ends before one of some words. */
+static struct item item_at(const struct sql_token *first, const char *ends)
+{
+    struct item item = {first, first};
+
+    while (item.end->kind != TOKEN_END && item.end->depth >= first->depth &&
+           (item.end->depth > first->depth || item.end == first || !sql_token_is(item.end, ends) ||
+            sql_token_is(item.end - 1, "distinct .")))
+        item.end++;
+    return item;
+}
+
+/* Returns the result column at a position, counting from 1, or the last one if there are fewer. */
+static struct item item_of_select(const struct sql_token *select, unsigned position)
+{
+    struct item item = {.end = select + sql_token_is(select + 1, "distinct all")};
+
+    do
+        item = item_at(item.end + 1, ", from where group order limit " COMPOUND);
+    while (--position > 0 && sql_token_is(item.end, ","));
+    return item;
+}
+
+/* Returns the position of the result column with a token, if no * precedes it. */
+static unsigned rewrite_position(const struct sql_token *token)
+{
     unsigned position = 1;
-    bool follows_star = false;
 
-    for (const struct sql_token *token = select; term && token < flow->first; token++) {
-        position += token->depth == select->depth && sql_token_is(token, ",");
-        follows_star |= token->depth == select->depth && sql_token_is_star(token);
-    }
-    for (; term && !sql_token_is(term, "limit"); term = rewrite_find(term + 1, 1, ", limit")) {
-        const struct sql_token *token = term + 1 + sql_token_is(term, "order");
+    for (; (token = rewrite_find(token - 1, -1, "select ,")) && sql_token_is(token, ",");)
+        position++;
+    return position;
+}
 
-        if (token[1].kind != TOKEN_END &&
-            !sql_token_is(token + 1, ", ) asc desc nulls collate limit"))
-            continue;
-        if (token->kind != TOKEN_NUMBER ? alias && sql_tokens_name(token, token + 1, alias->name)
-            : follows_star              ? sql_real(token->text) >= position
-                                        : sql_real(token->text) == position)
-            return true;
+/* Returns whether a term of ORDER BY is the name or the expression of a result column. */
+static bool item_matches(struct item term, struct item column)
+{
+    const struct sql_token *name = term.end - 1, *last = column.end - 1;
+
+    last -= sql_token_is(last - 1, "collate") ? 2 : 0;
+    if (sql_token_is_name(name) && flow_at(name).first == term.first &&
+        (term.first == name || flow_at(last).first == last) &&
+        sql_tokens_name(last, last + 1, name->name))
+        return true;
+    for (; term.first < term.end; term.first++, column.first++)
+        if (column.first == column.end ||
+            !(slice_equal(term.first->text, column.first->text) ||
+              (sql_token_is_name(term.first) &&
+               sql_tokens_name(column.first, column.first + 1, term.first->name))))
+            return false;
+    return column.first == column.end || sql_token_is(column.first, "as collate") ||
+           column.first + 1 == column.end;
+}
+
+/* Returns whether ORDER BY may sort the result column at a position of a SELECT. After a *, the
+ * column may also be at any later position. */
+static bool select_sorts(const struct sql_token *select, unsigned position, bool follows_star)
+{
+    const struct sql_token *order = rewrite_find(select, 1, "order");
+    ptrdiff_t budget = MATCHED_MAX;
+
+    for (select = order ? rewrite_first_select(select) : NULL; select;
+         select = rewrite_find(select + 1, 1, "select")) {
+        struct item column = item_of_select(select, position);
+
+        for (const struct sql_token *start = order + 1; start && !sql_token_is(start, "limit");
+             start = rewrite_find(start + 1, 1, ", limit")) {
+            struct item term = item_at(start + 1, ", asc desc nulls collate limit");
+            bool is_position = term.first + 1 == term.end && term.first->kind == TOKEN_NUMBER;
+
+            if ((budget -= term.end - start) < 0 ||
+                (!is_position   ? item_matches(term, column)
+                 : follows_star ? sql_real(term.first->text) >= position
+                                : sql_real(term.first->text) == position))
+                return true;
+        }
     }
     return false;
+}
+
+bool sql_is_sorted_result(const struct sql_token *token)
+{
+    const struct sql_token *select = rewrite_find(token, -1, "select");
+    unsigned position = rewrite_position(token);
+    bool follows_star = false, is_sorted;
+
+    for (const struct sql_token *other = select; other < token; other++)
+        follows_star |= other->depth == select->depth && sql_token_is_star(other);
+    while (!(is_sorted = select_sorts(select, position, follows_star)) && select->open &&
+           sql_token_is(select->open - 1, "from") && sql_token_is(select->open - 2, "*") &&
+           sql_token_is(select->open - 3 - sql_token_is(select->open - 3, "distinct"), "select"))
+        select =
+            select->open - 3 - sql_token_is(select->open - 3, "distinct"); /* SELECT * FROM ( */
+    return is_sorted;
+}
+
+/* Follows the name under which other statements read a result column. In a compound statement, that
+ * is its name in the first SELECT. */
+static void flow_export(struct rewriter *rewriter, const struct flow *flow,
+                        const struct sql_token *select)
+{
+    const struct sql_text *text = rewriter->texts[rewriter->current];
+    const struct sql_token *from = select->open ?: text->first;
+    const struct sql_token *to = select->open ? rewrite_close(from) : text->end;
+    const struct sql_token *name =
+        item_of_select(rewrite_first_select(select), rewrite_position(flow->first)).end - 1;
+
+    for (unsigned i = 0; i < 2 && sql_token_is_name(name); i++) {
+        text = rewriter->texts[i];
+        for (const struct sql_token *token = text->first;
+             (token = sql_tokens_name(token, text->end, name->name)); token++)
+            rewriter->marks[i][token - text->first].is_followed |=
+                i > rewriter->current || (i == rewriter->current && (token < from || token > to));
+    }
 }
 
 /* Handles a flow that is a result column. Returns whether it continues as a scalar subquery. */
@@ -302,8 +417,10 @@ static bool flow_select(struct rewriter *rewriter, struct flow *flow,
         rewriter_follow(rewriter, alias->name);
         rewriter_mark(rewriter, alias)->is_done = true;
     }
-    if (rewriter->follows_json && flow_is_sorted_result(flow, select)) {
-        flow_require_plain(rewriter, flow);
+    if (rewriter->follows_json && !is_operand)
+        flow_export(rewriter, flow, select);
+    if (rewriter->follows_json && sql_is_sorted_result(flow->first)) {
+        flow_refuse(rewriter, flow, NUMBER_TEXT);
         rewriter_mark(rewriter, flow->name)->needs_alias =
             !alias && flow->last == flow->name && flow->first == flow_at(flow->name).first &&
             sql_token_is_name(flow->name) && !sql_token_is(after, "collate");
@@ -347,8 +464,7 @@ static void flow_sort(struct rewriter *rewriter, const struct flow *flow,
         rewriter->sorts_by_alias = true;
         return;
     }
-    if (!rewrite_find(order, -1, COMPOUND)) /* there a term must match a result column */
-        flow_require_plain(rewriter, flow);
+    flow_refuse(rewriter, flow, NUMBER_TEXT);
     if (flow->is_mixed)
         flow_skip_blank(rewriter, flow, WRAP_FILLED);
     flow_wrap(rewriter, flow, WRAP_RANK);
@@ -361,7 +477,7 @@ static const struct sql_token *rewrite_range(const struct sql_token *token, int 
     unsigned signs = 0;
 
     token += step > 0 && sql_token_is(token, "not");
-    token -= step < 0 && sql_token_is(token, "and") && sql_token_is(token - 2, "between") ? 2 : 0;
+    token = step < 0 ? sql_token_between(token) ?: token : token;
     for (; sql_token_is(token, "< > = between"); token += step)
         signs += !sql_token_is(token, "=");
     return signs == 1 && !(step < 0 && sql_token_is(token, "-")) ? token : NULL;
@@ -399,6 +515,28 @@ static bool flow_equals_number(const struct flow *flow)
     return token->kind == TOKEN_NUMBER;
 }
 
+/* Returns whether the result of -> is compared with a string that no JSON string can equal. */
+static bool flow_lacks_quotes(const struct flow *flow)
+{
+    const struct sql_token *token = flow->last + 1;
+
+    while (sql_token_is(token, "= ! < > not in ("))
+        token++;
+    token = token->kind == TOKEN_STRING ? token : flow->first - 2;
+    return flow->is_json && token->kind == TOKEN_STRING &&
+           (!jsonscan_is_valid(token->name) || jsonscan_is_decimal(token->name));
+}
+
+/* Returns whether a flow is an operand of -> or ->>, which bind more tightly than the rest. */
+static bool flow_touches_arrow(const struct flow *flow)
+{
+    const struct sql_token *before = flow->first - 1, *after = flow->last + 1;
+
+    return (sql_token_is(after, "-") && sql_token_is(after + 1, ">")) ||
+           (sql_token_is(before, ">") &&
+            sql_token_is(before - 1 - sql_token_is(before - 1, ">"), "-"));
+}
+
 /* Returns whether a flow is one of the names in `a = b`. A join needs them without functions to use
  * a hash table, and may mean either their numbers or their texts. */
 static bool flow_is_joined(const struct flow *flow)
@@ -422,7 +560,9 @@ static void flow_consume(struct rewriter *rewriter, const struct flow *flow)
     const struct sql_token *call = is_argument ? open - 1 : &(struct sql_token){};
     unsigned use = sql_usage_conversion(before, after);
 
-    if (use == USE_CHARACTERS || sql_token_is(before, "like glob") ||
+    if (!use && flow_equals_strings(flow) && flow_lacks_quotes(flow))
+        flow_refuse(rewriter, flow, SEEN_WORDS);
+    if (use == USE_CHARACTERS || sql_token_is(before, "like glob") || flow_touches_arrow(flow) ||
         sql_token_is(call, TEXT_FUNCTIONS) ||
         (!use && (other ? other->kind == TOKEN_STRING : flow_equals_strings(flow)))) {
         rewriter->is_unfit |= flow->is_number;
@@ -430,7 +570,9 @@ static void flow_consume(struct rewriter *rewriter, const struct flow *flow)
         return;
     }
     if (!use && (other || flow_equals_number(flow)))
-        flow_require_plain(rewriter, flow);
+        flow_refuse(rewriter, flow, NUMBER_TEXT);
+    if (use == USE_ARITHMETIC || (other && sql_usage_is_number(other)))
+        flow_refuse(rewriter, flow, SEEN_WORDS);
     if (use == USE_ARITHMETIC || other)
         flow_skip_blank(rewriter, flow, WRAP_CHECK);
     else if (sql_token_is(call, "count cast"))
@@ -557,17 +699,18 @@ static const struct sql_token *rewrite_chain(const struct sql_token *last)
     }
 }
 
-/* Returns the flow of the ->> or json_extract at a token. It has no `name` if there is none, or if
- * another such operator takes its result. */
+/* Returns the flow of the ->, ->> or json_extract at a token. It has no `name` if there is none, or
+ * if another such operator takes its result. */
 static struct flow flow_of_json(const struct sql_token *token)
 {
     const struct sql_token *first = token, *last;
+    bool is_json = sql_token_is(token, "-") && !sql_token_is(token + 2, ">");
 
     if (sql_token_is(token, "json_extract") && sql_token_is(token + 1, "(")) {
         last = rewrite_close(token + 1);
-    } else if (sql_token_is(token, "-") && sql_token_is(token + 1, ">") &&
-               sql_token_is(token + 2, ">")) {
-        last = token + 3 + sql_token_is(token + 3, "-");
+    } else if (sql_token_is(token, "-") && sql_token_is(token + 1, ">")) {
+        last = token + 3 - is_json;
+        last += sql_token_is(last, "-");
         last += sql_token_is(last + 1, ".")
                     ? 2
                     : sql_token_is_name(last) && sql_token_is(last + 1, "(");
@@ -576,16 +719,18 @@ static struct flow flow_of_json(const struct sql_token *token)
     } else {
         return (struct flow){};
     }
-    if (sql_token_is(last + 1, "- |") || sql_token_is(last, "case"))
+    if ((sql_token_is(last + 1, "- |") && sql_token_is(last + 2, "> |")) ||
+        sql_token_is(last, "case"))
         return (struct flow){};
     first = first ?: rewrite_chain(token - 1);
-    return (struct flow){.name = last, .first = first, .last = last, .origin = first};
+    return (struct flow){
+        .name = last, .first = first, .last = last, .origin = first, .is_json = is_json};
 }
 
 /* Runs the pass for JSON, and keeps only the calls that it has inserted. */
 static void rewriter_run_json(struct rewriter *rewriter)
 {
-    bool has_rows = false;
+    bool has_rows = false, has_parts = false;
     unsigned count = 0;
 
     rewriter->follows_json = true;
@@ -596,6 +741,9 @@ static void rewriter_run_json(struct rewriter *rewriter)
              token++) {
             struct flow flow = flow_of_json(token);
 
+            rewriter_mark(rewriter, token)->is_followed |=
+                sql_token_is_of_json_table(token) && sql_name_equal(token->name, "key");
+            has_parts |= sql_token_is(token, "split") && sql_token_is(token + 1, "(");
             has_rows |= sql_token_is(token, "json_each json_tree") &&
                         !(token->open && sql_list_at(token->open).size > 0);
             if (!flow.name)
@@ -608,7 +756,9 @@ static void rewriter_run_json(struct rewriter *rewriter)
         rewriter_follow(rewriter, slice_text("value"));
         rewriter_follow(rewriter, slice_text("atom"));
     }
-    if (has_rows || count > 0)
+    if (has_parts)
+        rewriter_follow(rewriter, slice_text("part"));
+    if (has_rows || has_parts || count > 0)
         rewriter_run(rewriter);
     for (unsigned i = 0; i < 2; i++)
         for (ptrdiff_t at = 0; at < rewriter->texts[i]->end - rewriter->texts[i]->first; at++)
@@ -689,6 +839,8 @@ static bool rewriter_write(struct rewriter *rewriter, unsigned index, struct sql
             if (wrap == WRAP_RANK || wrap == WRAP_CHECK)
                 sqlite3_str_appendf(out, ", '%.*q'", (int)mark->name->name.size,
                                     mark->name->name.data);
+            if (wrap == WRAP_PLAIN)
+                sqlite3_str_appendf(out, ", %d", mark->refused);
             sqlite3_str_appendall(out, wrap == WRAP_FILLED ? ", '')" : ")");
         }
         if (mark->needs_alias)

@@ -60,6 +60,8 @@ struct vdbe_arguments {
     sqlite3_value **values;
 };
 
+#define VDBE_BLOOM_FILTER 0x00080000u /* SQLITE_BloomFilter (sqliteInt.h) */
+
 #define SQL_ARGUMENTS_MAX 127 /* of a function */
 
 typedef int vdbe_compare(int size, const void *record, struct vdbe_key *key);

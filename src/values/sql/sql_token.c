@@ -5,7 +5,9 @@
 #include "sql_private.h"
 #include "text.h"
 
-#define PADDING 4 /* tokens of the kind TOKEN_END on each side */
+#define PADDING 4         /* tokens of the kind TOKEN_END on each side */
+#define RESOLVED_MAX 256u /* names that are resolved; each takes a pass over the statement */
+#define JSON_TABLES "json_each json_tree"
 
 static bool is_word(char c)
 {
@@ -123,6 +125,84 @@ static size_t text_read(const struct sql_text *text, struct sql_token *tokens)
     return count;
 }
 
+/* Returns whether a WITH clause may define a name. */
+static bool text_defines_table(const struct sql_text *text, struct slice name)
+{
+    for (const struct sql_token *token = text->first;
+         (token = sql_tokens_name(token, text->end, name)); token++)
+        if (sql_token_is(token + 1, "(") ||
+            (sql_token_is(token + 1, "as") && sql_token_is(token + 2, "( not materialized")))
+            return true;
+    return false;
+}
+
+/* Returns the namespace or function for which a qualifier stands in the whole statement, or NULL.
+ */
+static const struct sql_token *text_table(const struct sql_text *text, struct slice qualifier)
+{
+    const struct sql_token *found = NULL;
+
+    for (const struct sql_token *token = text->first;
+         (token = sql_tokens_name(token, text->end, qualifier)); token++) {
+        const struct sql_token *table = token;
+
+        if (!token->is_in_from || sql_token_is(token + 1, "."))
+            continue;
+        if (!token_precedes_table(token - 1))
+            table -= 1 + sql_token_is(token - 1, "as");
+        if (sql_token_is(table, ")") && table[-1].open)
+            table = table[-1].open - 1;
+        if (!sql_token_is_name(table) || !token_precedes_table(table - 1) ||
+            sql_token_is_from(table) || (found && !sql_tokens_name(found, found + 1, table->name)))
+            return NULL;
+        found = table;
+    }
+    return found && (sql_token_is(found, JSON_TABLES) || !text_defines_table(text, found->name))
+               ? found
+               : NULL;
+}
+
+/* Returns the json_each or json_tree that the SELECT around an unqualified name reads. Returns NULL
+ * if there is none, or if the name may have another meaning. */
+static const struct sql_token *select_json_table(const struct sql_token *name)
+{
+    const struct sql_token *token = name, *found = NULL;
+    uint32_t depth = name->depth;
+
+    for (; token->kind != TOKEN_END && !(token->depth <= depth && sql_token_is(token, "select"));
+         token--)
+        depth = token->depth < depth ? token->depth : depth;
+    for (token++; token->kind != TOKEN_END && token->depth >= depth; token++) {
+        if (token->depth > depth)
+            continue;
+        if (sql_token_is(token, "select"))
+            break;
+        if (sql_token_is(token, "using natural") ||
+            (sql_tokens_name(token, token + 1, name->name) && sql_token_defines_name(token)))
+            return NULL;
+        found = sql_token_is(token, JSON_TABLES) ? token : found;
+    }
+    return found;
+}
+
+/* Sets `table` in the names of columns, because several tables may have the same one. */
+static void text_resolve(struct sql_text *text)
+{
+    bool has_json = sql_tokens_find(text->first, text->end, JSON_TABLES);
+    unsigned count = 0;
+
+    for (struct sql_token *token = text->first; token < text->end && count < RESOLVED_MAX;
+         token++) {
+        if (sql_token_is(token - 1, "."))
+            token->table = text_table(text, token[-2].name);
+        else if (has_json && sql_token_is(token, "key value"))
+            token->table = select_json_table(token);
+        else
+            continue;
+        count++;
+    }
+}
+
 bool sql_text_open(struct sql_text *text, struct slice statement)
 {
     size_t count;
@@ -141,6 +221,7 @@ bool sql_text_open(struct sql_text *text, struct slice statement)
     text->end = text->first + text_read(text, text->first);
     while (sql_token_is(text->end - 1, ";"))
         *--text->end = (struct sql_token){0};
+    text_resolve(text);
     return true;
 }
 
@@ -210,6 +291,28 @@ bool sql_token_is_table(const struct sql_token *token)
 
     return !sql_token_is(token + 1, "( .") &&
            (sql_token_is(before, "in") || token_precedes_table(before));
+}
+
+bool sql_token_is_foreign(const struct sql_token *name, const struct sql_table *table)
+{
+    return name->table && !sql_name_equal(name->table->name, table->name);
+}
+
+bool sql_token_is_of_json_table(const struct sql_token *name)
+{
+    return name->table && sql_token_is(name->table, JSON_TABLES);
+}
+
+const struct sql_token *sql_token_between(const struct sql_token *token)
+{
+    uint32_t depth = token->depth;
+
+    if (!sql_token_is(token, "and"))
+        return NULL;
+    for (token--; token->kind != TOKEN_END && token->depth >= depth; token--)
+        if (token->depth == depth && sql_token_is(token, "and between"))
+            return sql_token_is(token, "between") ? token : NULL;
+    return NULL;
 }
 
 const struct sql_token *sql_tokens_find(const struct sql_token *from, const struct sql_token *to,

@@ -1,7 +1,7 @@
 /* sql_usage.c: how a statement uses its names, judged by the tokens next to them.
  *
  * In SQLite, text never equals a number and is greater than every number. Documents have no
- * declared types, so this decides how a string in a hash is read, and which results get a warning.
+ * declared types, so this decides how a string in a hash is read, and which statements are refused.
  *
  * A value is followed outward through the functions that return one of their arguments, and from a
  * result column to the places that refer to that column. A value that goes anywhere else has the
@@ -9,8 +9,7 @@
 #include "sql_private.h"
 
 #define ARITHMETIC "+ - * / % | &"
-#define TEXT_NAMES                                                                                 \
-    "key substr substring replace printf format trim ltrim rtrim lower upper strftime"
+#define RETURNS_TEXT "substr substring replace printf format trim ltrim rtrim lower upper strftime"
 #define TAKES_TEXT                                                                                 \
     "substr substring replace trim ltrim rtrim lower upper length instr split hex group_concat"
 #define TAKES_NUMBERS                                                                              \
@@ -107,6 +106,19 @@ static bool usage_may_be_digits(const struct sql_token *token)
     return false;
 }
 
+bool sql_usage_is_number(const struct sql_token *token)
+{
+    if (sql_token_is(token, ")") && token[-1].open && !sql_token_is(token - 1, "("))
+        token = token[-1].open - 1;
+    else if (token->kind != TOKEN_END && sql_token_is(token + 1, "."))
+        token += 2;
+    if (token->kind == TOKEN_END || usage_touches(token, "| - >", "| >"))
+        return false;
+    return token->kind == TOKEN_NUMBER || sql_token_is(token, "-") ||
+           (sql_token_is(token, RETURNS_NUMBER) && sql_token_is(token + 1, "(")) ||
+           (token->kind != TOKEN_SYMBOL && usage_is_arithmetic(token));
+}
+
 /* Returns the use of a name that is compared with the operand that begins or ends at `other`. */
 static unsigned usage_operand(const struct sql_token *other, bool is_equality)
 {
@@ -123,7 +135,9 @@ static unsigned usage_operand(const struct sql_token *other, bool is_equality)
         return is_equality ? USE_NUMBER : USE_NUMBER | USE_ORDER;
     if (other->kind == TOKEN_STRING && !jsonscan_is_decimal(other->name))
         return USE_WORDS;
-    if ((other->kind == TOKEN_STRING || sql_token_is(other, TEXT_NAMES)) &&
+    if ((other->kind == TOKEN_STRING ||
+         (sql_token_is(other, "key") && (is_equality || !sql_token_is_of_json_table(other))) ||
+         (sql_token_is(other, RETURNS_TEXT) && sql_token_is(other + 1, "("))) &&
         !usage_is_arithmetic(other))
         return is_equality ? USE_EQUALS_TEXT : USE_RANGE_OF_TEXT;
     if (sql_token_is(other, "null"))
@@ -133,8 +147,9 @@ static unsigned usage_operand(const struct sql_token *other, bool is_equality)
     return USE_EXPRESSION | USE_UNKNOWN | (usage_may_be_digits(other) ? USE_NEAR_TEXT : 0);
 }
 
-/* Recognizes an operand with a Unix time as text, or with the T of RFC 3339. */
-static unsigned usage_time(const struct sql_token *other)
+/* Does the same for a comparison operator. It also recognizes a Unix time as text, and a time with
+ * the T of RFC 3339. */
+static unsigned usage_compared(const struct sql_token *other, bool is_equality)
 {
     struct slice text = other->name;
     bool is_other = other->kind == TOKEN_STRING && ((text.size > 10 && text.data[10] == 'T') ||
@@ -143,7 +158,17 @@ static unsigned usage_time(const struct sql_token *other)
     if (sql_token_is(other, "strftime"))
         is_other = slice_equal(other[2].name, slice_text("%s")) ||
                    slice_has_prefix(other[2].name, slice_text("%Y-%m-%dT"));
-    return is_other ? USE_OTHER_TIME : 0;
+    return usage_operand(other, is_equality) | (is_other ? USE_OTHER_TIME : 0) |
+           (!is_equality && sql_usage_is_number(other) ? USE_NUMBER_RANGE : 0);
+}
+
+/* Returns the use of a name that LIKE or GLOB matches with a pattern. */
+static unsigned usage_pattern(const struct sql_token *pattern)
+{
+    for (size_t i = 0; pattern->kind == TOKEN_STRING && i < pattern->name.size; i++)
+        if (pattern->name.data[i] >= 0x80 || memchr("/<>&", pattern->name.data[i], 4))
+            return USE_WORDS | USE_ESCAPABLE;
+    return USE_WORDS;
 }
 
 /* Returns whether the argument that follows `comma` is one that printf formats with %s. */
@@ -184,8 +209,11 @@ unsigned sql_usage_conversion(const struct sql_token *before, const struct sql_t
     if ((sql_token_is(before, ARITHMETIC) && !sql_token_is_star(before)) ||
         sql_token_is(after, ARITHMETIC))
         return USE_ARITHMETIC;
+    if (sql_token_is(after, "= is") && !sql_token_is(before, "= < >") &&
+        sql_token_is(after + 1 + sql_token_is(after + 1, "not ="), "true false"))
+        return USE_ARITHMETIC; /* the text 'true' is not true */
     if ((sql_token_is(before, "where or not") ||
-         (sql_token_is(before, "and") && !sql_token_is(before - 2, "between"))) &&
+         (sql_token_is(before, "and") && !sql_token_between(before))) &&
         (after->kind == TOKEN_END || sql_token_is(after, "and or ) group order limit")) &&
         !sql_token_is(before - 1, "is"))
         return USE_ARITHMETIC; /* a condition is true if it is a number other than 0 */
@@ -239,16 +267,16 @@ static unsigned usage_comparison(const struct sql_token *token, int step)
         if (sql_token_is(token, ")")) /* go to the name of the function */
             for (token--; token->depth > first->depth || sql_token_is(token, "(");)
                 token--;
-        return usage_operand(token, less == greater) | usage_time(token);
+        return usage_compared(token, less == greater);
     }
     if (sql_token_is(token - 1, "like glob"))
-        return USE_WORDS;
+        return usage_pattern(token);
     do {
         token += sql_token_is(token, "( ,");
         token += sql_token_is(token, "- select");
         if (token->kind != TOKEN_END && sql_token_is(token + 1, "."))
             token += 2;
-        uses |= usage_operand(token, less == greater) | usage_time(token);
+        uses |= usage_compared(token, less == greater);
     } while (token->kind != TOKEN_END && token->depth > first->depth && sql_token_is(++token, ","));
     return uses;
 }
@@ -630,7 +658,8 @@ static void usage_of_names(const struct sql_text *text, struct sql_table *table)
         is_direct = token == partner;
         if (sql_token_is_name(token) && !sql_token_is(token + 1, "."))
             partner = usage_partner(token);
-        if (!sql_token_is_name(token) || !(column = sql_column_find(table, token->name)))
+        if (!sql_token_is_name(token) || sql_token_is_foreign(token, table) ||
+            !(column = sql_column_find(table, token->name)))
             continue;
         column->uses |= usage_defines_digits(text, token, has_compound) ? USE_DEFINES_DIGITS : 0;
         if (sql_token_defines_name(token) || usage_is_shadowed(text, token, *clause))
@@ -664,7 +693,7 @@ static void usage_pass(struct sql_column *column, unsigned uses)
 {
     unsigned kept = USE_NUMBER | USE_EXPRESSION | USE_ORDER | USE_NEAR_TEXT | USE_ARITHMETIC |
                     USE_CHARACTERS | USE_UNKNOWN | USE_RETURNED | USE_EXTREME | USE_PRESENCE |
-                    USE_DEFAULT;
+                    USE_DEFAULT | USE_NUMBER_RANGE | USE_ESCAPABLE;
 
     column->uses |= uses & (USE_EXPRESSION | USE_UNKNOWN) ? USE_INDIRECT : 0;
     usage_add(column,
@@ -677,6 +706,7 @@ struct scope {
     struct sql_table *table;
     const struct sql_table *result;
     unsigned of_all, of_position[POSITIONS]; /* the uses of its result columns */
+    bool is_sorted_compound;
 };
 
 static unsigned *scope_position(struct scope *scope, double position)
@@ -705,6 +735,8 @@ static void scope_survey(struct scope *scope)
             uses = sql_token_is(token, "group")   ? USE_CHARACTERS
                    : sql_token_is(token, "order") ? USE_ORDER
                                                   : 0;
+        if (sql_token_is(token, "order") && scope->to - from <= LONG_TOKENS)
+            scope->is_sorted_compound = sql_is_in_compound(token);
         if (token->kind == TOKEN_NUMBER && sql_token_is(token - 1, "by ,"))
             *scope_position(scope, sql_real(token->text)) |= uses;
     }
@@ -743,36 +775,53 @@ static const struct sql_token *usage_skip_opaque(const struct sql_token *token)
                : token;
 }
 
+/* Returns the uses of a result column that do not reach a mention in it. */
+static unsigned mention_hides(const struct mention *mention)
+{
+    const struct sql_token *open = mention->after[-1].open;
+    unsigned numeric = USE_NUMBER | USE_NUMBER_RANGE | USE_ARITHMETIC;
+
+    if (sql_token_is(mention->before, "(") &&
+        sql_token_is(mention->before - 1, "typeof json_type json_valid json_each json_tree"))
+        return numeric | USE_CHARACTERS;
+    /* The text of a minimum or maximum is that of the number. */
+    return (mention->uses & USE_ORDER ? USE_CHARACTERS : 0) |
+           ((open && sql_token_is(open - 1, "in unicode")) ||
+                    sql_token_is(mention->before, "like glob") ||
+                    sql_token_is(mention->after, "isnull notnull")
+                ? numeric
+                : 0);
+}
+
 /* Passes the uses of the result column from `item` to `end` on to the names in it. */
 static void scope_pass(struct scope *scope, const struct sql_token *item,
                        const struct sql_token *end, unsigned uses)
 {
     struct sql_table *table = scope->table;
 
-    for (uint32_t i = 0; sql_token_is_star(end - 1) && i < table->count; i++)
-        if (sql_is_declared(&table->columns[i]) && !table->columns[i].is_hidden)
-            usage_pass(&table->columns[i],
-                       uses | usage_of_name(scope->result, slice_text(table->columns[i].name)));
+    for (uint32_t i = 0; sql_token_is_star(end - 1) && i < table->count; i++) {
+        struct sql_column *column = &table->columns[i];
+        /* These uses belong to some position of the result, and hardly to that of the key. */
+        unsigned others = column->is_key ? USE_NUMBER_RANGE | USE_ARITHMETIC : 0;
+
+        if (sql_is_declared(column) && !column->is_hidden)
+            usage_pass(column,
+                       (uses & ~others) | usage_of_name(scope->result, slice_text(column->name)));
+    }
     for (const struct sql_token *token = item; uses != 0 && token < end; token++) {
         const struct sql_token *next = usage_skip_opaque(token);
         struct sql_column *column =
             sql_token_is_name(token) ? sql_column_find(table, token->name) : NULL;
         struct mention mention;
-        bool loses_text;
 
         if (next != token) {
             token = next - 1;
             continue;
         }
-        if (!column || sql_token_defines_name(token) || (mention = mention_at(token)).is_consumed)
+        if (!column || sql_token_is_foreign(token, table) || sql_token_defines_name(token) ||
+            (mention = mention_at(token)).is_consumed)
             continue;
-        /* The text of a minimum or maximum is that of the number. A type has no part of the text.
-         */
-        loses_text =
-            (mention.uses & USE_ORDER) ||
-            (sql_token_is(mention.before, "(") &&
-             sql_token_is(mention.before - 1, "typeof json_type json_valid json_each json_tree"));
-        usage_pass(column, loses_text ? uses & ~(unsigned)USE_CHARACTERS : uses);
+        usage_pass(column, uses & ~mention_hides(&mention));
     }
 }
 
@@ -800,6 +849,8 @@ static void scope_select(struct scope *scope, const struct sql_token *select)
                                                      (size_t)(end[-1].text.data - item->text.data) +
                                                          end[-1].text.size));
         *uses |= usage_of_name(scope->result, end[-1].name);
+        if (scope->is_sorted_compound && sql_is_sorted_result(item))
+            *uses |= USE_ORDER;
         if ((scope->of_all & USE_EXPRESSION) && !sql_token_is_star(end - 1) &&
             usage_may_be_digits(item + 2 * sql_token_is(item + 1, ".")))
             *uses |= USE_NEAR_TEXT; /* UNION, EXCEPT or INTERSECT compares it */
@@ -863,7 +914,7 @@ static void usage_of_results(const struct sql_text *text, struct sql_table *tabl
             from = to[-1].open + 1;
         if (!from || !sql_token_is(from, "select with"))
             continue;
-        scope = (struct scope){from, to, table, to == text->end ? result : NULL, 0, {0}};
+        scope = (struct scope){from, to, table, to == text->end ? result : NULL, 0, {0}, false};
         scope.of_all = to == text->end && !result ? USE_RETURNED : 0;
         if (to != text->end && sql_usage_is_table(from - 1))
             scope.of_all = usage_of_table(text, from - 1, &budget);

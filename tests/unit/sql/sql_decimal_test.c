@@ -260,6 +260,127 @@ TEST(test_strings_from_json_functions)
     sql_fixture_close(&fixture);
 }
 
+static void open_lists(void)
+{
+    sql_fixture_open(&fixture);
+    sql_fixture_put(&fixture, "t", "9",
+                    "{\"n\":9,\"p\":\"9\",\"csv\":\"9,,10\",\"ids\":{\"9\":1,\"10\":2},"
+                    "\"list\":[\"9\",\"10\"],\"words\":[\"b\",\"a\"],\"rows\":[[7]]}");
+    sql_fixture_put(&fixture, "t", "10", "{\"n\":10,\"p\":\"10\",\"csv\":\"101\"}");
+}
+
+TEST(test_strings_from_arrows_parts_and_json_keys)
+{
+    static const char *const STATEMENTS[][2] = {
+        {"SELECT max(value -> 'n') FROM t", "append + 0"},
+        {"SELECT key FROM t ORDER BY value -> 'p'", "write ->> instead"},
+        {"SELECT sum(value -> 'p') FROM t", "write ->> instead"},
+        {"SELECT key FROM t WHERE value -> 'p' = '9'", "write ->> instead"},
+        {"SELECT key FROM t WHERE words -> 0 = 'b'", "write ->> instead"},
+        {"SELECT key FROM t WHERE words -> 0 = '\"b\"'", "[['9']]"},
+        {"SELECT max(value -> 'n' + 0), max(value -> 'ids' ->> '$.\"10\"') FROM t", "[[10,2]]"},
+        {"SELECT max(part) FROM t, split(csv, ',')", "append + 0"},
+        {"SELECT part FROM t, split(csv, ',') ORDER BY 1", "append + 0"},
+        {"SELECT max(part + 0), avg(part) FROM t, split(csv, ',')", "[[101,40.0]]"},
+        {"SELECT part FROM split('b a') ORDER BY part", "[['a'],['b']]"},
+        {"SELECT sum(part) FROM split('1 n/a')", "'n/a', and it is not a plain number"},
+        {"SELECT j.key FROM t, json_each(ids) j ORDER BY j.key", "append + 0"},
+        {"SELECT (SELECT max(key) FROM json_tree(ids)) FROM t", "append + 0"},
+        {"SELECT max(key) FROM (SELECT j.key FROM t, json_each(ids) AS j)", "append + 0"},
+        {"SELECT j.key FROM t, json_each(ids) j ORDER BY j.key + 0", "[['9'],['10']]"},
+        {"SELECT j.key FROM t, json_each(list) j WHERE j.key > 0 ORDER BY t.key, j.key", "[[1]]"},
+        {"SELECT t.key AS key FROM t, json_each('[1]') ORDER BY key", "[['10'],['9']]"},
+        {"SELECT 1 FROM t, json_each(words) j WHERE j.value > 5", "not a plain number"},
+        {"SELECT 1 FROM t, json_each(\"rows\") j WHERE 5 < j.value ->> 0", "[[1]]"},
+        {"SELECT j.key FROM t, json_each(ids) j WHERE ids ->> j.fullkey > 1", "[['10']]"},
+        /* The columns of json_each are not those of the namespace. */
+        {"SELECT max(j.value + 0) FROM t, json_each(t.value, '$.list') j", "[[10]]"},
+        {"SELECT sum(j.value) FROM t, json_each(t.value, '$.list') j UNION SELECT 1", "[[1],[19]]"},
+        {"SELECT (SELECT sum(value) FROM json_each(t.value, '$.ids')) FROM t ORDER BY 1",
+         "[[null],[3]]"}};
+
+    open_lists();
+    for (size_t i = 0; i < SQL_COUNT(STATEMENTS); i++)
+        expect(STATEMENTS[i][0], STATEMENTS[i][1]);
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_the_order_of_a_compound_statement)
+{
+    static const char *const REFUSED[] = {
+        "SELECT j.value FROM t, json_each(list) j UNION SELECT 'z' ORDER BY j.value",
+        "SELECT 'z' AS x UNION SELECT j.value FROM t, json_each(list) j ORDER BY x",
+        "SELECT value ->> 'p' FROM t UNION SELECT 'z' ORDER BY value ->> 'p' DESC",
+        "SELECT 1, value ->> 'p' FROM t UNION ALL SELECT 2, upper(key) FROM t ORDER BY upper(key)",
+        "SELECT max(x) FROM (SELECT NULL AS x UNION SELECT value ->> 'p' FROM t)",
+        "SELECT * FROM (SELECT value ->> 'p' FROM t) ORDER BY 1"};
+
+    open_lists();
+    for (size_t i = 0; i < SQL_COUNT(REFUSED); i++)
+        expect(REFUSED[i], "append + 0 for the number");
+    expect("SELECT n FROM t UNION ALL SELECT p FROM t ORDER BY n", "[[9],[9],[10],[10]]");
+    expect("SELECT p FROM t UNION ALL SELECT t.n FROM t ORDER BY t.n", "[[9],[9],[10],[10]]");
+    expect("SELECT n, value ->> 'p' FROM t UNION SELECT 1, 'z' ORDER BY n",
+           "[[1,'z'],[9,'9'],[10,'10']]");
+    expect("SELECT value ->> 'n' FROM t UNION SELECT 1 ORDER BY value ->> 'n'", "[[1],[9],[10]]");
+    expect("SELECT key FROM t UNION SELECT '5' ORDER BY key", "[['10'],['5'],['9']]");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_words_among_json_numbers)
+{
+    sql_fixture_open(&fixture);
+    sql_fixture_put(&fixture, "t", "a", "{\"age\":40}");
+    sql_fixture_put(&fixture, "t", "b", "{\"age\":\"unknown\"}");
+    sql_fixture_put(&fixture, "t", "c", "{\"age\":20}");
+    expect("SELECT key FROM t WHERE age > 30", "age has the text 'unknown'");
+    expect("SELECT avg(age) FROM t", "age has the text 'unknown'");
+    expect("SELECT max(age) FROM t", "age has the text 'unknown'");
+    expect("SELECT avg(age), max(age) FROM t WHERE typeof(age) <> 'text'", "[[30.0,40]]");
+    expect("SELECT key FROM t WHERE age = 40", "[['a']]");
+    expect("SELECT age FROM t ORDER BY age", "[[20],[40],['unknown']]");
+    expect("SELECT sum(a), sum(b), sum(c) FROM (SELECT age NOTNULL a, 'x' IN (age) b, "
+           "(SELECT count(*) FROM json_each(json_valid(age))) c FROM t)",
+           "[[3,0,3]]");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_a_join_of_numbers_with_numeric_strings)
+{
+    json_auto_t *result = NULL;
+
+    sql_fixture_open(&fixture);
+    for (unsigned i = 100; i < 160; i++) {
+        char key[8], text[40];
+
+        snprintf(key, sizeof(key), "k%u", i);
+        snprintf(text, sizeof(text), "{\"id\":%u,\"ref\":\"%u\"}", i, i);
+        sql_fixture_put(&fixture, "t", key, text);
+    }
+    expect("SELECT count(*) FROM t a JOIN t b ON a.id = b.ref", "compares a number with text");
+    expect("SELECT count(*) FROM t CROSS JOIN (SELECT ref r FROM t GROUP BY 1) ON id = r",
+           "compares a number with text");
+    expect("SELECT count(*) FROM t a JOIN t b ON a.id = b.ref + 0", "[[60]]");
+    expect("SELECT count(*) FROM t NATURAL JOIN (SELECT key FROM t)", "[[60]]");
+    result = sql_fixture_query(&fixture, "SELECT 1, id FROM t INTERSECT SELECT 1, ref FROM t");
+    assert_int_equal(json_array_size(json_object_get(result, "warnings")), 1);
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_a_qualified_name_concerns_only_its_table)
+{
+    sql_fixture_open(&fixture);
+    sql_fixture_put(&fixture, "t", "a", "{\"id\":7,\"tags\":[1,2]}");
+    sql_fixture_put(&fixture, "u", "a", "{\"id\":\"x7\",\"tags\":\"5\",\"ref\":7}");
+    expect("SELECT max(o.id), t.id + 1 FROM t JOIN u AS o ON o.ref = t.id", "[['x7',8]]");
+    expect("SELECT t.id FROM t, u WHERE u.id > '5'", "[[7]]");
+    expect("SELECT t.id FROM t, u WHERE t.id > '5'", "t.id has numbers");
+    expect("WITH c AS (SELECT id FROM u) SELECT 1 FROM c, t WHERE c.id > 5", "not a plain number");
+    expect("SELECT 1 FROM t x WHERE (SELECT x.id > 5 FROM u x)", "not a plain number");
+    expect("SELECT (SELECT count(*) FROM json_each(tags)) n FROM t WHERE n > 1", "[[2]]");
+    sql_fixture_close(&fixture);
+}
+
 TEST(test_a_stream_allows_for_strings_that_it_has_not_met_yet)
 {
     char key[16], text[300];

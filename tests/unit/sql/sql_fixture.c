@@ -2,6 +2,7 @@
 #include "sql_fixture.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "ensure.h"
 
@@ -166,4 +167,17 @@ json_t *sql_fixture_query(struct sql_fixture *fixture, const char *statement)
     free(body);
     json_decref(request);
     return result;
+}
+
+bool sql_fixture_was_ambiguous(const struct sql_fixture *fixture)
+{
+    static const char *const PARTS[] = {"not a plain number",     "split returns the string",
+                                        "which equals no number", "which equal no text",
+                                        "compared with a number", "choose another alias",
+                                        "the pattern would miss"};
+
+    for (size_t i = 0; i < sizeof(PARTS) / sizeof(*PARTS); i++)
+        if (strstr(fixture->error.detail, PARTS[i]))
+            return true;
+    return false;
 }

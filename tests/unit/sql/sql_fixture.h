@@ -35,4 +35,8 @@ json_t *sql_fixture_request(struct sql_fixture *fixture, const char *body);
 /* Does the same for a statement without parameters. */
 json_t *sql_fixture_query(struct sql_fixture *fixture, const char *statement);
 
+/* Returns whether the last query was refused for something that plain SQLite answers wrongly: it
+ * takes text for a number, or an alias for a column. */
+bool sql_fixture_was_ambiguous(const struct sql_fixture *fixture);
+
 #endif

@@ -1,5 +1,6 @@
 /* Random statements over random documents must give the same result as plain SQLite on an ordinary
- * table, whose columns are filled by SQLite's own ->> operator.
+ * table, whose columns are filled by SQLite's own ->> operator. A statement that is refused for
+ * taking text for a number is replaced by another one.
  *
  *   SQL_SEEDS=5000 SQL_SEED=1 build/asan/unit/sql sql_property_test
  */
@@ -210,7 +211,7 @@ static bool reference_is_usable(sqlite3_stmt *query, const char *params)
 }
 
 static struct {
-    unsigned statements, compared, with_rows, differences;
+    unsigned statements, compared, with_rows, differences, refused;
     unsigned partial, limited, general; /* by what EXPLAIN shows */
 } counts;
 
@@ -254,6 +255,12 @@ static void statement_check(const struct random_statement *s, uint64_t seed)
         difference = result ? sqlite3_errmsg(reference) : NULL;
     } else if (reference_is_usable(query, s->params)) {
         result = request(s, "");
+        if (!result && sql_fixture_was_ambiguous(&fixture)) {
+            counts.statements--;
+            counts.refused++;
+            sqlite3_finalize(query);
+            return;
+        }
         rows = json_object_get(result, "rows");
         counts.compared++;
         counts.with_rows += json_array_size(rows) > 0;
@@ -291,7 +298,7 @@ TEST_WITH(test_results_equal_those_of_sqlite, reference_open, reference_close)
         sql_random_seed(seed);
         sql_fixture_open(&fixture);
         documents_make();
-        for (unsigned i = 0; i < STATEMENTS; i++) {
+        for (unsigned end = counts.statements + STATEMENTS; counts.statements < end;) {
             fixture.rows_max = sql_random_below(5) ? 1 + sql_random_below(12) : SQL_ROUND_ROWS;
             fixture.combines_early = fixture.rows_max % 2;
             sql_random_statement(&statement);
@@ -300,13 +307,14 @@ TEST_WITH(test_results_equal_those_of_sqlite, reference_open, reference_close)
         sql_fixture_close(&fixture);
     }
     print_message("%u statements, %u compared, %u with rows; %u with partial aggregates, %u with a "
-                  "limit in the map, at least %u on the general path\n",
+                  "limit in the map, at least %u on the general path; %u more were refused\n",
                   counts.statements, counts.compared, counts.with_rows, counts.partial,
-                  counts.limited, counts.general);
+                  counts.limited, counts.general, counts.refused);
     assert_int_equal(counts.differences, 0);
     if (seeds < SEEDS)
         return;
     assert_true(counts.compared > counts.statements * 9 / 10);
+    assert_true(counts.refused < counts.statements * 2 / 3);
     assert_true(counts.with_rows > counts.statements / 2);
     assert_true(counts.partial > counts.statements / 10);
     assert_true(counts.limited > counts.statements / 30);

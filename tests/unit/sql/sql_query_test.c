@@ -69,6 +69,11 @@ static void expect_error(const char *text, enum status status, const char *detai
     assert_int_equal(fixture.error.status, status);
 }
 
+static void expect_refusal(const char *text, const char *detail)
+{
+    expect_error(text, STATUS_BAD, detail, "");
+}
+
 TEST(test_aggregates_are_split)
 {
     open_users();
@@ -192,11 +197,13 @@ TEST(test_columns)
     expect("SELECT datetime('now')", "[['2026-09-21 14:13:20']]");
     expect_field("SELECT * FROM orders", "columns", "['key','user','sum','$.size']");
     expect("SELECT \"$.size\" FROM orders ORDER BY key LIMIT 1", "[['XL']]");
-    expect_field("SELECT max(size) FROM orders", "warnings",
+    expect_field("SELECT value, size FROM orders", "warnings",
                  "['orders has 1 key with a field that has the name of a built-in column; to read "
                  "it, write \\'$.size\\'']");
-    expect_warning("SELECT * FROM orders WHERE size = 'XL'", "write \"$.size\"");
-    expect_warning("SELECT o.* FROM orders o, users ORDER BY o.size", "write \"$.size\"");
+    expect_refusal("SELECT max(size) FROM orders", "write \"$.size\"");
+    expect_refusal("SELECT key, size FROM orders", "write \"$.size\"");
+    expect_refusal("SELECT * FROM orders WHERE size = 'XL'", "write \"$.size\"");
+    expect_refusal("SELECT o.* FROM orders o, users ORDER BY o.size", "write \"$.size\"");
     expect_warning("SELECT *, size FROM orders WHERE \"$.SIZE\" = 'XL'", NULL);
     sql_fixture_put(&fixture, "locks", "a", "{\"key\":\"brass\"}");
     expect_warning("SELECT * FROM locks", NULL);
@@ -220,7 +227,8 @@ TEST(test_an_alias_hides_a_hidden_column)
     expect("SELECT age * 2 AS size FROM users WHERE size = 60", "[[60]]");
     expect("SELECT max(size) AS size FROM users WHERE key = 'a' ORDER BY size", "[[38]]");
     expect("SELECT age AS value FROM users WHERE age IN (SELECT value FROM orders)", "[]");
-    expect("SELECT 20 AS size FROM users WHERE key = 'a' AND 22 IN (SELECT size FROM orders)",
+    sql_fixture_put(&fixture, "notes", "a", "twenty-two bytes long.");
+    expect("SELECT 20 AS size FROM users WHERE key = 'a' AND 22 IN (SELECT size FROM notes)",
            "[[20]]");
     expect_error("SELECT max(size) AS size FROM users HAVING size", STATUS_BAD, "another alias",
                  "");
@@ -229,20 +237,20 @@ TEST(test_an_alias_hides_a_hidden_column)
     sql_fixture_close(&fixture);
 }
 
-/* Statements, each with a part of its first warning or NULL. */
+/* Statements, each with a part of its error, or NULL if it gets not even a warning. */
 static const char *const CASES[][2] = {
     {"SELECT 1 FROM orders WHERE sum > 6", NULL},
     {"SELECT 1 FROM orders o WHERE -1 < o.sum", NULL},
     {"SELECT 1 FROM orders WHERE sum NOT BETWEEN 1 AND 2", NULL},
     {"SELECT 1 FROM users WHERE age > '35'", "users.age has numbers"},
-    {"SELECT 1 FROM orders o JOIN users u ON u.age = o.key", "users.age has numbers"},
-    {"SELECT 1 FROM users WHERE city > 1", "users.city has text"},
-    {"SELECT 1 FROM users WHERE age IN (SELECT key FROM orders)", "users.age has numbers"},
-    {"SELECT 1 FROM users WHERE substr(key, 2) = age", "users.age has numbers"},
-    {"SELECT age FROM users EXCEPT SELECT key FROM orders", "users.age has numbers"},
+    {"SELECT 1 FROM orders o JOIN users u ON u.age = o.key", "compares a number with text"},
+    {"SELECT 1 FROM users WHERE city > 1", "city has the text"},
+    {"SELECT 1 FROM users WHERE age IN (SELECT key FROM orders)", "compares a number with text"},
+    {"SELECT 1 FROM users WHERE substr(key, 2) = age", "compares a number with text"},
+    {"SELECT age FROM users EXCEPT SELECT key FROM orders", "compares a number with text"},
     {"SELECT city FROM users INTERSECT SELECT key FROM orders", NULL},
-    {"SELECT 1 FROM users WHERE age = CAST(abs(30) AS text)", "users.age has numbers"},
-    {"SELECT 1 FROM users WHERE 3 || 0 = age", "users.age has numbers"},
+    {"SELECT 1 FROM users WHERE age = CAST(abs(30) AS text)", "compares a number with text"},
+    {"SELECT 1 FROM users WHERE 3 || 0 = age", "compares a number with text"},
     {"SELECT 1 FROM users WHERE age = CAST('3' || 0 AS int) OR age > tags ->> 0", NULL},
     {"SELECT 1 FROM users WHERE trim(age) > 35", "compares a number with text"},
     {"SELECT 1 FROM users WHERE 35.5 < replace(age, ',', '')", "compares a number with text"},
@@ -257,27 +265,41 @@ static const char *const CASES[][2] = {
     {"SELECT 1 FROM users WHERE trim(age) IN ('30', '31', '32') OR trim(age) + 0 > 35", NULL},
     {"SELECT 1 FROM users WHERE iif(age > 35, age + 1, 'young') = 'young'", NULL},
     {"SELECT 1 FROM users WHERE action = 'true'", "users.action has numbers"},
-    {"SELECT 1 FROM users WHERE city IS true", "users.city has text"},
-    {"SELECT 1 FROM users WHERE age AND NOT city", "users.city has text that is not a number"},
+    {"SELECT 1 FROM users WHERE action IN (1, 'true')", NULL},
+    {"SELECT 1 FROM users WHERE city IS true", "city has the text"},
+    {"SELECT 1 FROM users WHERE city = false", "city has the text"},
+    {"SELECT 1 FROM users u WHERE 'P' BETWEEN u.city AND u.city", NULL},
+    {"SELECT 1 FROM users u WHERE date() BETWEEN u.modified AND u.modified", NULL},
+    {"SELECT 1 FROM users WHERE strftime('%m', modified) = 9", "compares a number with text"},
+    {"SELECT 1 FROM users WHERE strftime('%m', modified) > 10", "compares a number with text"},
+    {"SELECT 1 FROM users WHERE iif(age > 35, 7, '555-1234') IS NULL", NULL},
+    {"SELECT 1 FROM users WHERE iif(key = 'a', 7, '555-1234') = '555-1234'", NULL},
+    {"SELECT sum, count(*) FROM orders GROUP BY sum", NULL},
+    {"SELECT 1 FROM users WHERE age AND NOT city", "city has the text"},
     {"SELECT 1 FROM users WHERE action = true AND action AND 'a' BETWEEN 'A' AND city", NULL},
-    {"WITH t AS (SELECT city AS c FROM users) SELECT sum(c) FROM t", "leading digits"},
+    {"WITH t AS (SELECT city AS c FROM users) SELECT sum(c) FROM t", "not a plain number"},
     {"SELECT * FROM orders ORDER BY 3", NULL},
     {"SELECT city AS key, count(*) FROM users GROUP BY key", "choose another alias"},
     {"SELECT upper(key) AS key FROM users WHERE key > 'a' ORDER BY key", NULL},
     {"SELECT sum FROM orders ORDER BY 1", NULL},
     {"SELECT sum AS s FROM orders ORDER BY s", NULL},
     {"SELECT 1 FROM orders WHERE coalesce(sum, 0) > 1", NULL},
-    {"SELECT 1 FROM orders WHERE key > 2", "orders.key has numbers stored"},
+    {"SELECT 1 FROM orders WHERE key > 2", "write CAST(key AS numeric)"},
+    {"SELECT 1 FROM users WHERE key NOT BETWEEN 1 AND 2", "write CAST(key AS numeric)"},
+    {"SELECT 1 FROM orders o WHERE o.sum - 4 < o.key", "write CAST(key AS numeric)"},
+    {"SELECT 1 FROM (SELECT key k FROM orders) WHERE k <= length(k)", "write CAST(key AS numeric)"},
+    {"SELECT key k FROM orders WHERE key > '2' OR k = 1 OR key + 0 > 2 ORDER BY k", NULL},
+    {"SELECT count(key) n FROM orders WHERE key > 1 || '' HAVING n > 2", NULL},
     {"SELECT 1 FROM orders WHERE sum > (SELECT avg(sum) FROM orders)", NULL},
-    {"SELECT 1 FROM orders WHERE key IN (SELECT age FROM users)", "users.age has numbers"},
+    {"SELECT 1 FROM orders WHERE key IN (SELECT age FROM users)", "compares a number with text"},
     {"SELECT 1 FROM orders WHERE key IN (SELECT value FROM json_each('[1]'))", "as strings"},
     {"SELECT 1 FROM orders WHERE key IN (SELECT value FROM json_each('[\"1\"]'))", NULL},
     {"SELECT 1 FROM users WHERE age IN (SELECT value FROM json_each('[\"30\"]'))",
-     "users.age has numbers"},
-    {"SELECT sum(city) FROM users", "users.city has text that is not a number"},
-    {"SELECT avg(coalesce(u.city, 0)) FROM users u", "leading digits"},
-    {"SELECT sum(CASE WHEN (age) THEN city END) FROM users", "leading digits"},
-    {"SELECT 2 * city FROM users", "leading digits"},
+     "compares a number with text"},
+    {"SELECT sum(city) FROM users", "city has the text"},
+    {"SELECT avg(coalesce(u.city, 0)) FROM users u", "not a plain number"},
+    {"SELECT sum(CASE WHEN (age) THEN city END) FROM users", "not a plain number"},
+    {"SELECT 2 * city FROM users", "not a plain number"},
     {"SELECT sum(city = 'a'), sum(length(city)), 1 + tags ->> 0, city || 1 FROM users", NULL},
     {"SELECT sum(sum), sum(CAST(user AS real)) FROM orders", NULL},
     {"SELECT 1 FROM users WHERE modified > strftime('%s')", "datetime()"},
@@ -293,22 +315,23 @@ static const char *const CASES[][2] = {
     {"SELECT sum(n) n FROM (SELECT 1 n FROM users) HAVING n > 1", "n is both"},
     {"{\"map\":\"SELECT 1 n FROM users\",\"reduce\":\"SELECT sum(n) n FROM map HAVING n\"}",
      "n is both"},
-    {"{\"map\":\"SELECT sum || '' AS s FROM orders\",\"reduce\":\"SELECT max(s) FROM map\"}",
-     "map.s has numbers stored as text"},
+    {"{\"map\":\"SELECT sum || '' AS s FROM orders\",\"reduce\":\"SELECT max(s) FROM map\"}", NULL},
+    {"{\"map\":\"SELECT lower(city) c FROM users\",\"reduce\":\"SELECT sum(c) FROM map\"}",
+     "map.c has text that is not a plain number"},
     {"{\"map\":\"SELECT age + 1 n FROM users\",\"reduce\":\"SELECT 1 FROM map WHERE n = '31'\"}",
-     "map.n has numbers, which"},
+     "compares a number with text"},
     {"{\"map\":\"SELECT key, sum + 0 n FROM orders\",\"reduce\":\"SELECT * FROM map ORDER BY 1\"}",
      NULL},
     {"SELECT * FROM (SELECT rank() OVER (PARTITION BY city ORDER BY key) r FROM users) WHERE r = 1",
      NULL},
     {"SELECT 1 - p FROM (SELECT lag(age) OVER (ORDER BY city, key) p FROM users)", NULL},
-    {"SELECT 1 - p FROM (SELECT lag(city) OVER (ORDER BY age) p FROM users)", "leading digits"},
+    {"SELECT 1 - p FROM (SELECT lag(city) OVER (ORDER BY age) p FROM users)", "not a plain number"},
     {"SELECT 1 FROM (SELECT lag(city) OVER () = 'Oslo' AS same FROM users) WHERE same = 1", NULL},
     {"SELECT julianday('now') - julianday(modified) d FROM users WHERE d > 300", NULL},
     {"SELECT CAST(date(modified) AS int) y FROM users WHERE y > 2020", NULL},
     {"SELECT strftime('%s', modified) s FROM users WHERE s - 1 > 0", NULL},
     {"SELECT strftime('%Y', modified) y FROM users WHERE y = 2026", "compares a number with text"},
-    {"SELECT date(modified) d FROM users WHERE d - 1 > 0", "leading digits"},
+    {"SELECT date(modified) d FROM users WHERE d - 1 > 0", "not a plain number"},
     {"SELECT CASE WHEN date(modified) > '2026-01' THEN 1 END f FROM users WHERE f = 1", NULL},
     {"SELECT (SELECT age FROM users ORDER BY city) a FROM orders WHERE a > 1", NULL},
     {"SELECT (SELECT 1 WHERE 0 UNION SELECT city FROM users) a FROM orders WHERE a > 1",
@@ -319,11 +342,14 @@ static const char *const CASES[][2] = {
     {"SELECT user, sum FROM orders WHERE sum + 0 > 1 AND 1 + sum > 1 ORDER BY key", NULL},
     {"SELECT tags ->> 0 FROM users WHERE city > '1' AND age = 1 ORDER BY city", NULL}};
 
-TEST(test_mixed_types_and_hidden_aliases_cause_a_warning)
+TEST(test_mixed_types_and_hidden_aliases_are_refused)
 {
     open_users();
+    sql_fixture_put(&fixture, "orders", "30", "{\"user\":\"a\",\"sum\":5}");
+    sql_fixture_put(&fixture, "users", "e30", "{\"age\":30}");
     for (size_t i = 0; i < SQL_COUNT(CASES); i++)
-        expect_warning(CASES[i][0], CASES[i][1]);
+        (CASES[i][1] ? expect_refusal : expect_warning)(CASES[i][0], CASES[i][1]);
+    expect_warning("SELECT 1 FROM users WHERE city = 1", "users.city has only text");
     expect_error("SELECT expires - modified FROM users", STATUS_BAD, "not a plain number", "");
     expect_error("SELECT 1 FROM orders WHERE value ->> 'sum' > 6", STATUS_BAD, "unclear", "");
     sql_fixture_close(&fixture);
@@ -344,7 +370,8 @@ TEST(test_the_columns_of_a_star_have_a_stable_order)
     expect_field("SELECT * FROM jan", "columns", "['key','item','price','discount','tax']");
     expect_field("SELECT * FROM feb", "columns", "['key','item','price','discount','tax']");
     expect_warning("SELECT * FROM jan UNION ALL SELECT * FROM feb", NULL);
-    expect_warning("SELECT * FROM jan UNION ALL SELECT * FROM mar", "pairs them by position");
+    expect_refusal("SELECT * FROM jan UNION ALL SELECT * FROM mar", "pairs them by position");
+    expect_warning("SELECT * FROM (SELECT tax FROM jan UNION SELECT tax FROM mar)", NULL);
     expect_warning("SELECT * FROM jan, mar", NULL);
     sql_fixture_close(&fixture);
 }
@@ -927,7 +954,8 @@ TEST(test_rounded_numbers_and_searches_of_escaped_json_get_warnings)
     expect_warning("SELECT key FROM u ORDER BY t", "more than 17 digits");
     expect_field("SELECT x FROM u", "warnings", "[]");
     expect("SELECT value -> '$.\"id\"' FROM t WHERE key = 'c'", "[['9223372036854775809']]");
-    expect_warning("SELECT key FROM t WHERE value LIKE '%ö%'", "JSON with escapes");
+    expect_refusal("SELECT key FROM t WHERE value LIKE '%ö%'", "JSON with escapes");
+    expect("SELECT key FROM t WHERE value LIKE '%tags%' ORDER BY key", "[['a'],['c']]");
     expect_warning("SELECT count(*) FROM t GROUP BY tags", "JSON with escapes");
     expect_field("SELECT tags FROM t WHERE tags ->> 0 LIKE 'ö' GROUP BY tags ->> 0", "warnings",
                  "[]");
@@ -1116,9 +1144,13 @@ TEST(test_separate_comparisons_of_numbers_and_of_digits_cause_no_warning)
     sql_fixture_open(&fixture);
     sql_fixture_put(&fixture, "t", "a", "{\"id\":1,\"zip\":\"10115\"}");
     expect_warning("SELECT 1 FROM t a JOIN t b ON a.zip = b.zip AND a.id <> b.id", NULL);
-    expect_warning("SELECT 1 FROM t a JOIN t b ON a.zip = b.zip AND a.zip <> b.id",
-                   "t.id has numbers");
-    expect_warning("SELECT 1 FROM t JOIN (SELECT zip AS z FROM t) ON z = id", "t.id has numbers");
+    expect_refusal("SELECT 1 FROM t a JOIN t b ON a.zip = b.zip AND a.zip <> b.id",
+                   "compares a number with text");
+    sql_fixture_put(&fixture, "t", "b", "{\"id\":10115,\"format\":2}");
+    expect("SELECT id FROM t WHERE id > format", "[[10115]]");
+    expect("SELECT t.id FROM t, json_each('[0]') j WHERE t.id > j.key ORDER BY 1", "[[1],[10115]]");
+    expect_refusal("SELECT 1 FROM t JOIN (SELECT zip AS z FROM t) ON z = id",
+                   "compares a number with text");
     sql_fixture_close(&fixture);
 }
 
@@ -1129,9 +1161,9 @@ TEST(test_warnings_follow_the_columns_of_a_with_clause_and_ignore_types)
     expect_warning("WITH r(id, top) AS (SELECT age, sum(age * (1 - age)) FROM users GROUP BY age) "
                    "SELECT 1 FROM users, r WHERE age = id AND top = (SELECT max(top) FROM r)",
                    NULL);
-    expect_warning("WITH r(a, id) AS (SELECT 1, trim(sum) AS x FROM orders) "
+    expect_refusal("WITH r(a, id) AS (SELECT 1, trim(sum) AS x FROM orders) "
                    "SELECT 1 FROM users, r WHERE age = id",
-                   "users.age has numbers");
+                   "compares a number with text");
     expect_warning("SELECT DISTINCT typeof(value), json_valid(value), json_type(value) FROM t",
                    NULL);
     sql_fixture_close(&fixture);
@@ -1142,13 +1174,14 @@ TEST(test_warnings_follow_the_columns_of_a_with_clause_and_ignore_types)
 TEST(test_local_time_is_utc)
 {
     static const char STATEMENT[] =
-        "SELECT time('2026-03-01 20:00', 'local' || 'time'), time('2026-03-01 20:00', 'utc')";
+        "SELECT time('2026-03-01 20:00', 'local' || 'time'), time('2026-03-01 20:00', 'u' || 'tc')";
 
     sql_fixture_open(&fixture);
     setenv("TZ", "JST-9", 1);
     tzset();
     expect(STATEMENT, "[['20:00:00','20:00:00']]");
-    expect_warning(STATEMENT, "local time is UTC");
+    expect_refusal("SELECT time('now', 'localtime')", "write an offset");
+    expect_refusal("SELECT time('20:00', 'UTC')", "write an offset");
     unsetenv("TZ");
     tzset();
     sql_fixture_close(&fixture);

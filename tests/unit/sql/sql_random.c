@@ -76,7 +76,7 @@ static const struct {
     {"a", MIXED},
     {"b", MIXED},
     {"i", "0;1;2;3;-1;7;null"},
-    {"n", "1;1.0;2;0.25;-7.5;1000;40;true;null;\"+3x\";\"x\";\".5x\""},
+    {"n", "1;1.0;2;0.25;-7.5;1000;40;true;null"},
     {"r", "0.1;0.7;3.14159;-2.2;1e-3;123.456;5"},
     {"big", "9007199254740993;9007199254740995;36028797018963969;1"},
     {"s", "\"a\";\"A\";\"b\";\"B \";\"ab\";\"日本\";\"010x\";\"09x\";\"%_\";\" \";\"--\";null"},
@@ -153,7 +153,7 @@ static const char *const RULES[128] = {
     ['x'] =
         "%f;%f;%f;%f;%f + %e;%e - %f;%f * %e;%f / %e;$i % #2;%f || %e;- %f;( %x );( %p );"
         "coalesce ( %x , %e );nullif ( %x , %e );typeof ( %x );length ( %x );upper ( %x );"
-        "max ( %x , %e );min ( %e , %x , %e );substr ( %x , #1 , #2 );CAST ( %x AS TEXT );"
+        "max ( %x , %e );min ( %e , %x , %e );substr ( %x , #1 , #2 );CAST ( %x AS TEXT ) || '';"
         "CAST ( %x AS INTEGER );CAST ( %x AS REAL );( $o ->> 'x' );( $o -> '$.y[0]' );quote ( %x );"
         "CASE WHEN %p THEN %e ELSE %e END;CASE %f WHEN %e THEN %e END;json_array ( %f , # )",
     ['e'] = "%f;#;#;%x",
@@ -169,7 +169,8 @@ static const char *const RULES[128] = {
     ['w'] = ";;;;;;WHERE %p;WHERE %p;WHERE %p;WHERE %p;WHERE %p;WHERE %p;"
             "WHERE $s = #12 COLLATE NOCASE AND %p;WHERE $key = 'K1' COLLATE NOCASE",
     /* a number whose sums are exact */
-    ['n'] = "$n;$i;$n * $i;$n + #1;$i > #1;length ( %f );coalesce ( $n , #7 );$s;$order",
+    ['n'] = "$n;$i;$n * $i;$n + #1;$i > #1;length ( %f );coalesce ( $n , #7 );CAST ( $s AS REAL "
+            ");$order",
     ['F'] = ";;;;FILTER ( WHERE %p )",
     /* an aggregate with an exact value and type */
     ['a'] = "count ( * ) %F;count ( );count ( %e ) %F;count ( ALL %x );count ( DISTINCT %x ) %F;"
