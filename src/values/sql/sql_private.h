@@ -8,6 +8,7 @@
  *   sql_engine     a connection to SQLite, with sql_table, sql_stats, sql_words and sql_guard
  *   sql_cell       the encoding of values and sources
  *   sql_compare    notices comparisons of text with numbers while a statement runs
+ *   sql_check      refuses statements whose result could be wrong; sql_message has the warnings
  *   sql_rewrite    inserts the functions of sql_decimal, for numbers that are stored as strings
  *   sql_document   parses JSON for sql_path, sql_json_call and sql_json_each
  *   sql_index      the hashes of secondary indexes */
@@ -102,6 +103,7 @@ enum {
     USE_ESCAPABLE = 1048576,   /* searches it for a character that JSON encoders may escape */
 };
 
+#define SEEN_STRINGS (SEEN_IN_HASH | SEEN_QUOTED)
 #define NEEDS_NUMBER (USE_NUMBER | USE_EXPRESSION | USE_ORDER)
 #define MAY_NEED_NUMBER (NEEDS_NUMBER | USE_UNKNOWN | USE_RANGE_OF_TEXT)
 
@@ -652,6 +654,23 @@ bool sql_absent_declare(struct sql_plan *plan, struct sql_engine *engine, struct
  */
 bool sql_absent_withdraw(struct sql_plan *plan, struct slice name);
 
+/* --- sql_check.c */
+
+/* Returns false if strings may have been read in the wrong form. It has then either changed the
+ * affected columns, so that the query must run again, or set the error. `is_last_chance` means that
+ * rows are about to be sent although some documents have not been read. */
+bool sql_check_types(struct sql_plan *plan, bool may_repeat, bool is_last_chance,
+                     struct sql_error *error);
+/* Fails if the result so far may be wrong, because the statement confuses numbers with text or has
+ * a name with two meanings. */
+bool sql_check_result(const struct sql_plan *plan, const struct sql_engine *engine);
+/* Returns whether documents that were not read could decide if a column's empty text is NULL. */
+bool sql_blanks_are_in_doubt(const struct sql_table *table);
+/* Returns whether a column may be compared with another one that has numbers stored as text. */
+bool sql_column_meets_digits(const struct sql_plan *plan, const struct sql_column *column);
+/* Returns whether a built-in column hides a field, and the statement names only the column. */
+bool sql_column_hides_field(const struct sql_plan *plan, const struct sql_column *column);
+
 /* --- sql_message.c */
 
 #define SQL_LIST_HINT "`gossamer namespaces list --all` lists the namespaces"
@@ -667,16 +686,6 @@ void sql_suggest_column(struct sql_error *error, const struct sql_plan *plan,
                         const struct sql_token *name);
 /* Describes a namespace that does not exist, and suggests one of `namespaces`. */
 void sql_describe_unknown(struct sql_input *input, struct slice namespaces);
-/* Returns false if strings may have been read in the wrong form. It has then either changed the
- * affected columns, so that the query must run again, or set the error. `is_last_chance` means that
- * rows are about to be sent although some documents have not been read. */
-bool sql_check_types(struct sql_plan *plan, bool may_repeat, bool is_last_chance,
-                     struct sql_error *error);
-/* Fails if the result so far may be wrong, because the statement confuses numbers with text or has
- * a name with two meanings. */
-bool sql_check_result(const struct sql_plan *plan, const struct sql_engine *engine);
-/* Returns whether documents that were not read could decide if a column's empty text is NULL. */
-bool sql_blanks_are_in_doubt(const struct sql_table *table);
 /* Appends the warnings of a finished query as a JSON array. */
 bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, struct buffer *out);
 

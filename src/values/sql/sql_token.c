@@ -136,7 +136,7 @@ static bool text_defines_table(const struct sql_text *text, struct slice name)
     return false;
 }
 
-/* Returns the namespace or function for which a qualifier stands in the whole statement, or NULL.
+/* Returns the namespace or function that a qualifier means in the whole statement, or NULL.
  */
 static const struct sql_token *text_table(const struct sql_text *text, struct slice qualifier)
 {
