@@ -17,6 +17,7 @@
 #define FULL_US INSTANT_S(1)
 #define CONFLICT_US INSTANT_S(2) /* for which a conflict lengthens the backoff */
 #define BACKOFF_DOUBLINGS 9u
+#define BACKOFF_MAX_US INSTANT_S(1)
 
 static node_task_done log_round_done;
 
@@ -94,15 +95,18 @@ static void log_clear(struct node *node, struct node_log *log, struct list *wait
     blob_drop(&log->next);
 }
 
-/* Two sequencers depose each other until one is left alone for long enough. */
+/* Two sequencers depose each other until one is left alone for long enough. A takeover needs
+ * several rounds, so the backoff starts at the length of the round that has failed. */
 static void log_back_off(struct node *node, struct node_log *log)
 {
-    if (node->now >= log->conflict_at + CONFLICT_US)
+    uint64_t unit = instant_min(node->now - log->driven_at, BACKOFF_MAX_US) + INSTANT_MS(1);
+
+    if (node->now >= log->resume_at + CONFLICT_US)
         log->conflicts = 0;
     if (log->conflicts < BACKOFF_DOUBLINGS)
         log->conflicts++;
-    log->conflict_at = node->now;
-    log->resume_at = node->now + prng_below(&node->prng, INSTANT_MS(1) << log->conflicts);
+    log->resume_at =
+        node->now + prng_below(&node->prng, instant_min(unit << log->conflicts, BACKOFF_MAX_US));
 }
 
 static void log_fail(struct node *node, struct node_log *log, enum status status)
@@ -216,6 +220,7 @@ static void log_drive(struct node *node, struct node_log *log)
     if (log->state != LOG_FOLLOWING)
         log_seal(node, log, log_entry_at(&log->queue, log->queue.next));
     log->driver = driver->id;
+    log->driven_at = node->now;
     node_task_hash(node, driver);
     node_task_child(driver, log_round_done, driver->id, 0);
     driver->deadline = node->now + DRIVER_US + 4 * node_transfer_us(blob_slice(log->next).size);

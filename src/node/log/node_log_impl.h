@@ -157,7 +157,7 @@ struct node_log {
     instant paused_until;
     uint64_t paused_layout;
     uint8_t conflicts; /* recent ones */
-    instant conflict_at;
+    instant driven_at; /* when the last round began */
     /* node_log_delay.c */
     struct list delayed;
     size_t delayed_size;
