@@ -91,6 +91,25 @@ TEST(test_a_change_of_a_large_collection_costs_what_it_changes)
     net_delete(log.net);
 }
 
+TEST(test_a_renewed_key_outlives_the_expiry_of_its_row)
+{
+    struct log_net log = log_net(3);
+
+    command(log.net, 0, "HSET k field value");
+    command(log.net, 0, "PEXPIRE k 1000");
+    (void)log_barrier(log.net, 0);
+    command(log.net, 0, "PERSIST k");
+    for (unsigned peer = 0; peer < 3; peer++)
+        gc_on(log.net, peer);
+    for (unsigned i = 0; i < 60; i++) { /* a busy key is not checkpointed */
+        command(log.net, 0, "HINCRBY k n 1");
+        net_run(log.net, 100);
+    }
+    net_kill(log.net, log.owners[0]);
+    assert_string_equal(command(log.net, log.owners[1], "HLEN k"), ":2");
+    net_delete(log.net);
+}
+
 TEST(test_a_new_sequencer_replays_the_redo)
 {
     for (unsigned changes = 3; changes <= 300; changes *= 100) { /* without pages, and with them */
