@@ -18,10 +18,13 @@
 #include "host_admit.h"
 
 #include "ensure.h"
+#include "hash.h"
 
 #define LIMIT_MIN 64u
 #define LIMIT_MAX 8192u
-#define LIMIT_START 256u        /* before anything is known */
+#define GROUP_SHARE 8u   /* requests in flight, up to which a namespace may use the reserve */
+#define RESERVE 64u      /* requests beyond the limit */
+#define LIMIT_START 256u /* before anything is known */
 #define LOOK_US INSTANT_MS(100) /* between looks: a slice of the scheduler is some ms */
 #define SPAN_US INSTANT_MS(20)
 #define STALL_SPAN_US INSTANT_MS(600)
@@ -46,19 +49,26 @@ bool host_admit_counts(const struct op *op)
            op->kind == OP_RESTORE;
 }
 
+uint8_t host_admit_group(const struct op *op)
+{
+    return (uint8_t)(hash_xxh64(0, op->ns.data, op->ns.size) % UINT8_MAX + 1);
+}
+
 bool host_admit_is_laden(size_t size)
 {
     return size > LADEN_SIZE;
 }
 
-void host_admit_begin(struct host_admit *admit, size_t size)
+void host_admit_begin(struct host_admit *admit, uint8_t group, size_t size)
 {
+    admit->by_group[group]++;
     admit->working++;
     admit->load += size;
 }
 
-void host_admit_end(struct host_admit *admit, size_t size, bool is_same_turn)
+void host_admit_end(struct host_admit *admit, uint8_t group, size_t size, bool is_same_turn)
 {
+    admit->by_group[group]--;
     ensure(admit->load >= size);
     admit->load -= size;
     ensure(admit->working > admit->answered);
@@ -83,6 +93,10 @@ bool host_admit_enter(struct host_admit *admit, struct host_waiter *waiter, inst
     struct list *queue = is_laden ? &admit->laden : &admit->waiting;
 
     if ((is_laden ? admit->load < LOAD_MAX : admit->working < admit->limit) && list_is_empty(queue))
+        return true;
+    /* The slow requests of one namespace must not keep the others out. */
+    if (!is_laden && waiter->group != 0 && admit->by_group[waiter->group] < GROUP_SHARE &&
+        admit->working < (admit->limit > LIMIT_START ? admit->limit : LIMIT_START) + RESERVE)
         return true;
     waiter->since = now;
     list_push_back(queue, &waiter->in_waiting);

@@ -52,7 +52,8 @@ static struct host_request *host_request_new(struct host_conn *conn, uint32_t sl
     if (host_admit_counts(op)) {
         request->begun = http->host->now;
         request->size = host_request_size(conn, op);
-        host_admit_begin(&http->admit, request->size);
+        request->group = conn->waiter.group = host_admit_group(op);
+        host_admit_begin(&http->admit, request->group, request->size);
     }
     request->ticket =
         ++http->ticket_serial * HOST_TICKETS_MAX + pool_index(&http->requests, request);
@@ -66,7 +67,8 @@ static struct host_request *host_request_new(struct host_conn *conn, uint32_t sl
 static void host_request_end(struct host_http *http, struct host_request *request)
 {
     if (request->begun != 0)
-        host_admit_end(&http->admit, request->size, request->begun == http->host->now);
+        host_admit_end(&http->admit, request->group, request->size,
+                       request->begun == http->host->now);
     list_remove(&request->in_requests);
     request->ticket = 0;
     pool_give(&http->requests, request);

@@ -25,6 +25,7 @@ struct host_request {
     uint32_t slot; /* of the edge */
     instant begun; /* 0: host_admit does not count it */
     size_t size;   /* bytes it brought */
+    uint8_t group; /* host_admit_group */
     bool may_wait; /* it is a long poll or a subscription */
     struct host_conn *conn;
     struct list in_requests;

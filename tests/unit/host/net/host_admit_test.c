@@ -23,7 +23,7 @@ static void answer(struct model *model, struct host_admit *admit, struct client 
 {
     *(now - client->asked <= INSTANT_MS(500) ? &model->good : &model->late) += 1;
     client->is_working = false;
-    host_admit_end(admit, 0, false);
+    host_admit_end(admit, 1, 0, false);
 }
 
 /* Runs for so many turns of 1 ms. */
@@ -56,7 +56,7 @@ static void run(struct model *model, struct host_admit *admit, unsigned turns)
                 continue;
             client->asked = now;
             if (host_admit_enter(admit, &client->waiter, now)) {
-                host_admit_begin(admit, 0);
+                host_admit_begin(admit, 1, 0);
                 client->is_working = true;
                 client->due = now + INSTANT_MS(model->delay);
             }
@@ -68,7 +68,7 @@ static void run(struct model *model, struct host_admit *admit, unsigned turns)
             struct client *client = list_entry(waiter, struct client, waiter);
 
             if (next == HOST_TURN_SERVE) {
-                host_admit_begin(admit, 0);
+                host_admit_begin(admit, 1, 0);
                 client->is_working = true;
                 client->due = now + INSTANT_MS(model->delay);
             } else {
@@ -124,15 +124,15 @@ TEST(test_order)
 
     host_admit_init(&admit, 250);
     while (host_admit_enter(&admit, &waiters[0], 1))
-        host_admit_begin(&admit, 0);
+        host_admit_begin(&admit, 1, 0);
     assert_false(host_admit_enter(&admit, &waiters[1], 2));
     assert_int_equal(host_admit_next(&admit, 3, &next), HOST_TURN_NONE);
-    host_admit_end(&admit, 0, true); /* counts until the turn is over */
+    host_admit_end(&admit, 1, 0, true); /* counts until the turn is over */
     assert_int_equal(host_admit_next(&admit, 3, &next), HOST_TURN_NONE);
     assert_true(host_admit_turn(&admit));
     assert_int_equal(host_admit_next(&admit, 4, &next), HOST_TURN_SERVE);
     assert_ptr_equal(next, &waiters[0]);
-    host_admit_begin(&admit, 0);
+    host_admit_begin(&admit, 1, 0);
     assert_false(host_admit_turn(&admit));
 }
 
@@ -148,7 +148,7 @@ TEST(test_laden)
     for (unsigned i = 0; i < 40; i++) {
         waiters[i] = (struct host_waiter){.size = 1 << 20};
         if (host_admit_enter(&admit, &waiters[i], 1)) {
-            host_admit_begin(&admit, 1 << 20);
+            host_admit_begin(&admit, 1, 1 << 20);
             entered++;
         }
     }
@@ -156,10 +156,10 @@ TEST(test_laden)
     assert_true(host_admit_enter(&admit, &small, 1));
     assert_int_equal(host_admit_next(&admit, INSTANT_S(5), &next), HOST_TURN_NONE);
     for (; served < 20; served++) {
-        host_admit_end(&admit, 1 << 20, false);
+        host_admit_end(&admit, 1, 1 << 20, false);
         assert_int_equal(host_admit_next(&admit, INSTANT_S(5), &next), HOST_TURN_SERVE);
         assert_ptr_equal(next, &waiters[entered + served]);
-        host_admit_begin(&admit, 1 << 20);
+        host_admit_begin(&admit, 1, 1 << 20);
         assert_int_equal(host_admit_next(&admit, INSTANT_S(5), &next), HOST_TURN_NONE);
     }
     assert_int_equal(host_admit_next(&admit, INSTANT_S(60), &next), HOST_TURN_REFUSE);
@@ -175,8 +175,8 @@ TEST(test_a_stalled_store_lowers_the_limit)
     admit.limit = 8192;
     for (instant now = INSTANT_S(1); now < INSTANT_S(4); now += INSTANT_MS(1)) {
         while (admit.working < admit.limit && admit.working < 3000)
-            host_admit_begin(&admit, 0);
-        host_admit_end(&admit, 0, false);
+            host_admit_begin(&admit, 1, 0);
+        host_admit_end(&admit, 1, 0, false);
         admit.stalled_us += INSTANT_MS(1);
         if (host_admit_wants_look(&admit, now))
             host_admit_look(&admit, now, 0);
@@ -193,4 +193,19 @@ TEST(test_counts)
     assert_false(host_admit_counts(&(struct op){.kind = OP_WATCH}));
     assert_false(host_admit_counts(&(struct op){.kind = OP_READY}));
     assert_false(host_admit_counts(&(struct op){.kind = OP_FORGET}));
+}
+
+TEST(test_a_slow_namespace_does_not_keep_the_others_out)
+{
+    struct host_waiter slow = {.group = 1}, other = {.group = 2};
+    struct host_admit admit;
+    unsigned passed = 0;
+
+    host_admit_init(&admit, 100);
+    while (admit.working < admit.limit)
+        host_admit_begin(&admit, slow.group, 0);
+    assert_false(host_admit_enter(&admit, &slow, 1));
+    for (; host_admit_enter(&admit, &other, 1); passed++)
+        host_admit_begin(&admit, other.group, 0);
+    assert_int_equal(passed, 8);
 }
