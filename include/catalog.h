@@ -336,7 +336,8 @@ uint32_t catalog_first(const struct catalog *catalog, struct slice name);
 uint32_t catalog_routes(const struct catalog *catalog);
 const struct catalog_instance *catalog_route(const struct catalog *catalog, uint32_t index);
 
-/* The rules that a route inherits unless it has its own. Those before HTTPS control access. */
+/* The rules that a route inherits unless it has its own. Deny lists add up instead. The rules
+ * before HTTPS control access. */
 enum route_rule {
     ROUTE_RULE_USERS,
     ROUTE_RULE_ALLOW,

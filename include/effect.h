@@ -117,5 +117,10 @@ struct slice effects_copy(struct effects *effects, struct slice bytes);
 /* effects_hold_pin and effects_hold_blob take over a pin or a reference until reset. */
 void effects_hold_pin(struct effects *effects, const struct store *store, struct store_pin pin);
 void effects_hold_blob(struct effects *effects, struct blob *blob);
+/* These let a computation keep its memory beyond a reset. effects_swap_arena exchanges the arena
+ * with `*other`, which may be NULL, and returns the bytes that `*other` has afterwards.
+ * effects_join_arena frees `other` at the next reset. */
+size_t effects_swap_arena(struct effects *effects, struct effects_chunk **other);
+void effects_join_arena(struct effects *effects, struct effects_chunk *other);
 
 #endif

@@ -61,7 +61,7 @@ enum program_kind {
     PROGRAM_NO_CURSOR, /* It needs the PROGRAM_CURSOR `number`. */
     PROGRAM_UNAUDITED, /* It deletes `number` keys, which the front end must audit first. */
     PROGRAM_DEFERRED,  /* It is a TAKE, and an earlier client waits for the row named `text`. */
-    PROGRAM_DECLINED,  /* It is too slow or too large for the sequencer. */
+    PROGRAM_DECLINED,  /* Its reply is too large for the sequencer. */
     PROGRAM_EXCEEDED,  /* One of its scripts has exceeded a limit. `text` is the error reply. */
 };
 

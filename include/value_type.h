@@ -52,7 +52,7 @@ struct value_query {
     struct slice name, after;
 };
 
-/* A program that can be suspended while it waits, instead of starting again. */
+/* The state of a program that waits for a key, or for its next time slice. */
 struct value_suspension {
     void *state;   /* belongs to the type; NULL: the program has not begun, or has ended */
     uint64_t work; /* in this time slice (script.h); the caller resets it */
@@ -64,8 +64,8 @@ struct value_suspension {
 struct value_keys {
     struct slice ns;
     /* Applies steps to a private copy of a key, like value_ops.apply, and appends their answers.
-     * After a result other than OK and NOT_MODIFIED, the program must stop and return it. With a
-     * `suspension`, a key of another namespace can be named as 0 | namespace | 0 | key. */
+     * After a result other than OK and NOT_MODIFIED, the program must stop and return it. Unless
+     * `is_direct`, a key of another namespace can be named as 0 | namespace | 0 | key. */
     enum status (*apply)(void *context, struct slice key, struct slice steps,
                          struct buffer *answers);
     /* Announces that the program is likely to use a key, so that several are loaded together. */
@@ -75,8 +75,9 @@ struct value_keys {
     void (*undo)(void *context);
     /* Sets `answer`, which lasts for the current event. Results other than OK are as above. */
     enum status (*ask)(void *context, const struct value_query *query, struct slice *answer);
-    struct value_suspension *suspension; /* NULL: the program must finish within one call */
+    struct value_suspension *suspension;
     void *context;
+    bool is_direct; /* the keys are those of a sequencer, and not copies at the client's peer */
 };
 
 /* The revisions of a key before and after a program. They are 0 if it was never written. */
@@ -104,13 +105,12 @@ struct value_ops {
     /* Runs the program `call->steps`, which may use any keys, and appends its reply. `call` has no
      * chunks or events. The caller keeps the changes only if the result is OK.
      *   NOT_MODIFIED  there is a reply, but the changes must be discarded
-     *   MISSING       with a suspension: the client will wait, so the reply needs no validation
+     *   MISSING       unless `is_direct`: the client will wait, so the reply needs no validation
      *   INCOMPLETE    its time slice is over
      *   PERMISSION    it has used a key that its client may not use
      *   TOO_LARGE     its reply does not fit
-     *   UNSUPPORTED   it takes too long to run without a suspension
      *   BAD           it is malformed
-     * Other results are those of `keys`. With a suspension, COLD and INCOMPLETE leave a state: the
+     * Other results are those of `keys`. COLD and INCOMPLETE leave a state in the suspension: the
      * caller then calls again with the same steps, keys and reply, or calls `abandon`. */
     enum status (*run)(const struct value_call *call, const struct value_keys *keys,
                        struct buffer *reply);

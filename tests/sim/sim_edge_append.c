@@ -5,7 +5,8 @@
 #include "sim_edge_history.h"
 
 /* Runs operations given as (command, key, other key). It takes the other key if the lengths that it
- * has seen so far have an odd sum. Clients declare all, one or none of the keys. */
+ * has seen so far have an odd sum. Clients declare all, one or none of the keys. Sometimes it then
+ * uses up its time slice, and reads a new key, for whose row the sequencer holds the log. */
 #define APPEND_SCRIPT                                                                              \
     "local\tout,sum={},0\n"                                                                        \
     "for\ti=2,#ARGV,3\tdo\n"                                                                       \
@@ -14,7 +15,9 @@
     "elseif\tcommand=='LRANGE'\tthen\treply=redis.call('LRANGE',key,0,-1);sum=sum+#reply\n"        \
     "elseif\tcommand=='RPUSH'\tthen\treply=redis.call('RPUSH',key,ARGV[1]);sum=sum+reply\n"        \
     "else\treply=redis.call('APPEND',key,ARGV[1]:sub(1,6));sum=sum+reply/6\tend\n"                 \
-    "out[#out+1]=reply\tend\n"                                                                     \
+    "out[#out+1]=reply\n"                                                                          \
+    "if\t(ARGV[1]:byte(5)+i)%%8==0\tthen\t"                                                        \
+    "for\tj=1,210000\tdo\tend\tredis.call('GET','none'..ARGV[1]:sub(1,6))end\tend\n"               \
     "return\tout"
 
 #define PIPELINE_KEYS 10u

@@ -369,8 +369,8 @@ static void program_refuse(struct resp_call *call, const struct result *result)
         (void)resp_fault(call, PROBLEM_FORBIDDEN, "this token does not allow access to these keys");
     else if (result->status == STATUS_TOO_LARGE)
         (void)resp_fault(call, PROBLEM_TOO_LARGE,
-                         "a command, script or transaction may use at most 50,000 keys and "
-                         "change 8 MiB, and the size of its reply is limited");
+                         "the command, script or transaction uses too many keys (50,000 are always "
+                         "possible), changes more than 8 MiB, or has too large a reply");
     else
         (void)resp_refused(call, result);
 }

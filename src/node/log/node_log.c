@@ -23,6 +23,12 @@ static node_task_done log_round_done;
 
 /* --- the sequencer's state */
 
+static bool log_is_ready(struct node *node, const struct node_log *log)
+{
+    return node_log_is_leading(node, log) && log->redo.is_read &&
+           log->queued_size < QUEUE_SIZE_MAX && !node_log_is_busy(log);
+}
+
 enum status node_log_admit(struct node *node, struct node_log *log, struct node_task *task)
 {
     struct quorum_owner owners[SET_MAX];
@@ -37,10 +43,10 @@ enum status node_log_admit(struct node *node, struct node_log *log, struct node_
     request.consistency = CONSISTENCY_QUORUM;
     if (!quorum_is_possible(&request))
         return STATUS_UNREACHABLE;
-    if (node_log_is_leading(node, log) && log->redo.is_read && log->queued_size < QUEUE_SIZE_MAX)
+    if (log_is_ready(node, log))
         return STATUS_OK;
     list_push_back(&log->waiters, &task->in_load);
-    if (log->driver == 0)
+    if (log->driver == 0 && !node_log_is_busy(log))
         node_logs_wake(node, node->now);
     return STATUS_COLD;
 }
@@ -71,6 +77,7 @@ static void log_clear(struct node *node, struct node_log *log, struct list *wait
 {
     struct log_entry *entry;
 
+    node_log_unhold(node, log, waiters);
     log->state = LOG_FOLLOWING;
     log->term++;
     log->fast_count = 0;
@@ -182,7 +189,7 @@ static enum status log_prepare(struct node *node, struct node_log *log)
         return STATUS_LAYOUT;
     if (log->state == LOG_LEADING)
         status = node_log_recover(node, log);
-    if (log->redo.is_read)
+    if (log->redo.is_read && !log->hold)
         node_log_checkpoint_due(node, log);
     entry = log_entry_at(&log->queue, log->queue.next);
     if (status != STATUS_OK || log->state == LOG_FOLLOWING)
@@ -396,7 +403,7 @@ static void log_round_done(struct node *node, struct node_task *driver,
     node_log_resume(node, &tasks, &common);
     if (is_write && log->state == LOG_LEADING)
         node_log_note_quorum(node, log, outcome);
-    if (log->state == LOG_LEADING && log->redo.is_read)
+    if (log->state == LOG_LEADING && log->redo.is_read && !node_log_is_busy(log))
         node_log_resume(node, &log->waiters, &(struct node_outcome){.status = STATUS_COLD});
 }
 
@@ -411,21 +418,27 @@ static instant log_deadline(const struct node_log *log)
         return list_is_empty(&log->waiters) ? INSTANT_NEVER : log->resume_at;
     if (!list_is_empty(&log->queue))
         return log->compare_at;
-    return instant_min(instant_min(log->flush_at, log->compare_at),
-                       instant_min(log->checkpoint_at, log->redo.load_at));
+    return instant_min(
+        instant_min(log->flush_at, log->compare_at),
+        instant_min(log->hold ? INSTANT_NEVER : log->checkpoint_at, log->redo.load_at));
 }
 
 static void node_logs_expire(struct node *node)
 {
     node->state.logs->due = INSTANT_NEVER;
     list_each (struct node_log, log, &node->state.logs->all, in_logs) {
+        bool continues = node_log_continue(node, log);
+
         if (log->compare_at <= node->now)
             node_log_compare(node, log);
         if (log->driver == 0)
             log_drive(node, log);
+        if (continues && log_is_ready(node, log)) /* only now, or no checkpoint might ever run */
+            node_log_resume(node, &log->waiters, &(struct node_outcome){.status = STATUS_COLD});
         if (log->send_at <= node->now)
             node_log_send_delayed(node, log);
-        node_logs_wake(node, instant_min(log_deadline(log), log->send_at));
+        node_logs_wake(node,
+                       instant_min(log_deadline(log), instant_min(log->send_at, log->continue_at)));
     }
 }
 
@@ -448,9 +461,10 @@ static void log_free(struct node *node, struct node_log *log)
 
 void node_log_drop(struct node *node, struct node_log *log)
 {
-    if (log->driver == 0 && log->loads == 0 && !log->is_reading && !log->is_flushing &&
-        !log->chosen && list_is_empty(&log->queue) && list_is_empty(&log->waiters) &&
-        list_is_empty(&log->barriers) && !node_log_is_installing(node, log, 0))
+    if (log->driver == 0 && !log->hold && log->loads == 0 && !log->is_reading &&
+        !log->is_flushing && !log->chosen && list_is_empty(&log->queue) &&
+        list_is_empty(&log->waiters) && list_is_empty(&log->barriers) &&
+        !node_log_is_installing(node, log, 0))
         log_free(node, log);
 }
 

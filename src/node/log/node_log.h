@@ -12,10 +12,11 @@
  *   dirty       Said of a key with such changes.
  *   checkpoint  To add the row of a dirty key to an entry.
  *
- * A request runs within one step: node_log_admit, node_log_open for each key, node_log_commit, and
- * node_log_await_commit. A round on one row uses node_log_get and node_log_put instead. What they
- * read may be uncommitted, so they must reveal nothing before then. A waiting task continues in its
- * handler `logged`, with one of these statuses:
+ * A request calls node_log_admit, node_log_open for each key, node_log_commit, and
+ * node_log_await_commit, all in one step unless it holds the log. A round on one row uses
+ * node_log_get and node_log_put instead. What they read may be uncommitted, so they must reveal
+ * nothing before then. A waiting task continues in its handler `logged`, with one of these
+ * statuses:
  *
  *   OK      the changes are committed, and the reads were current
  *   COLD    the task has not run, and may try again now
@@ -99,10 +100,10 @@ struct log_key {
     bool needs_round; /* it is locked, or is from before the namespace was strong */
 };
 
-/* Returns a key, which lasts for this step. NULL: it is being loaded. */
+/* Returns a key, which lasts until node_log_release. NULL: it is being loaded. */
 struct log_key *node_log_open(struct node *node, struct node_log *log, struct slice name);
 /* Discards the pending changes of a key's open value, when a request has finished with it. */
-void node_log_release(struct node *node, struct log_key *key);
+void node_log_release(struct node *node, struct node_log *log, struct log_key *key);
 
 struct log_reply {
     enum status status;
@@ -124,6 +125,21 @@ struct log_commit {
 };
 /* Adds the changes and the reply of a request to one entry. False: they are too large. */
 bool node_log_commit(struct node *node, struct node_log *log, const struct log_commit *commit);
+
+/* --- node_log_hold.c: requests that take longer than a step */
+
+/* A paused request. It keeps its open keys, and no other request of its namespace runs. */
+struct log_hold {
+    struct list task; /* empty if that has ended, for example by a timeout */
+    size_t size;      /* bytes of memory */
+    /* Continues the request, which may pause again. Without `task`, it only releases its keys. */
+    void (*resume)(struct node *node, struct log_hold *hold, struct node_task *task);
+};
+/* Pauses a request until the next loop iteration, or until a row has been loaded. False: the paused
+ * requests of this peer would need too much memory. */
+bool node_log_hold(struct node *node, struct node_log *log, struct log_hold *hold, bool awaits_row);
+/* Counts the work of a request (script.h) towards its namespace's share of this loop iteration. */
+void node_log_charge(struct node *node, struct node_log *log, uint64_t work);
 
 /* --- node_log_run.c: the versions between two rows of a key */
 

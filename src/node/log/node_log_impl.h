@@ -30,7 +30,7 @@ struct log_row {
     struct list in_cached; /* while it has no pins */
     instant used;
     size_t charged;    /* bytes of memory */
-    uint32_t pins;     /* rows in entries, and one while it is dirty */
+    uint32_t pins;     /* rows in entries, and one each while it is dirty or in use */
     uint32_t position; /* of its last row in the entry `entry` */
     uint64_t entry;
     /* The changes since `value`, if it is dirty. */
@@ -145,7 +145,7 @@ struct node_log {
     struct log_entry *proposed, *chosen;
     uint64_t entry_count;
     size_t queued_size;
-    struct list waiters; /* for the takeover, or for capacity */
+    struct list waiters; /* for the takeover, for capacity, or for a hold to end */
     /* The round on the register that is running. */
     uint64_t driver;    /* its task; 0: there is none */
     struct blob *next;  /* the tail that it proposes; NULL: it confirms the last one */
@@ -158,6 +158,11 @@ struct node_log {
     uint64_t paused_layout;
     uint8_t conflicts; /* recent ones */
     instant driven_at; /* when the last round began */
+    /* node_log_hold.c */
+    struct log_hold *hold; /* NULL: no request is paused */
+    instant continue_at;   /* of that request, or of the waiters */
+    instant alive_at;      /* when the other peers are next told that this one is alive */
+    uint64_t work;         /* in this loop iteration */
     /* node_log_delay.c */
     struct list delayed;
     size_t delayed_size;
@@ -236,6 +241,7 @@ struct node_logs {
     struct list all;
     struct list installs; /* struct log_install, the oldest first */
     size_t memory;        /* bytes that the rows of all logs are charged */
+    size_t held_size;     /* bytes of all paused requests */
     instant due;          /* of the timer; 0: it was never set */
 };
 
@@ -309,6 +315,16 @@ void node_log_entry_put_other(struct node_log *log, struct log_entry *entry, str
 enum status node_log_store_chunks(struct node *node, struct log_entry *entry);
 /* Ends the tasks from node_chunks_detach in a list. */
 void node_log_end_chunks(struct node *node, struct list *holders, enum chunks_outcome outcome);
+
+/* --- node_log_hold.c */
+
+/* Returns whether requests must wait for a later loop iteration. */
+bool node_log_is_busy(const struct node_log *log);
+/* Starts the namespace's share of a loop iteration, and continues its paused request. Returns
+ * whether its waiters are due. */
+bool node_log_continue(struct node *node, struct node_log *log);
+/* Ends a paused request without a commit, and moves its task to `waiters`. */
+void node_log_unhold(struct node *node, struct node_log *log, struct list *waiters);
 
 /* --- node_log_delay.c */
 

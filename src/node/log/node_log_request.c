@@ -20,13 +20,16 @@ struct log_key *node_log_open(struct node *node, struct node_log *log, struct sl
                  !node_log_checkpoint(node, log, row, false)))
         return NULL;
     node_log_key_open(row);
+    list_remove(&row->in_cached);
+    row->pins++;
     return &row->key;
 }
 
-void node_log_release(struct node *node, struct log_key *key)
+void node_log_release(struct node *node, struct node_log *log, struct log_key *key)
 {
     node->value_type->rollback(key->now.open, NULL);
     node_log_row_charge(node, key_row(key));
+    node_log_row_unpin(node, log, key_row(key));
 }
 
 static void key_commit(struct node *node, struct node_log *log, const struct log_update *update,

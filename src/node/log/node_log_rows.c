@@ -209,7 +209,10 @@ void node_log_row_loaded(struct node *node, struct node_task *task, enum status 
         log->load_status = status;
         node_log_row_free(node, log, row);
     }
-    if (!log->redo.is_read || log->redo.unreplayed.count > 0 || !list_is_empty(&log->barriers))
+    if (log->hold)
+        log->continue_at = node->now;
+    if (log->hold || !log->redo.is_read || log->redo.unreplayed.count > 0 ||
+        !list_is_empty(&log->barriers))
         node_logs_wake(node, node->now);
     node_log_resume(node, &waiters,
                     &(struct node_outcome){.status = status == STATUS_OK ? STATUS_COLD : status});

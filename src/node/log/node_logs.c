@@ -41,7 +41,8 @@ struct node_log *node_log_of(struct node *node, struct slice ns)
         return NULL;
     }
     log->ns = slice_of(memcpy(log->name, ns.data, ns.size), ns.size);
-    log->flush_at = log->compare_at = log->send_at = log->checkpoint_at = INSTANT_NEVER;
+    log->flush_at = log->compare_at = log->send_at = log->checkpoint_at = log->continue_at =
+        INSTANT_NEVER;
     list_push_back(&node->state.logs->all, &log->in_logs);
     list_init(&log->queue);
     list_init(&log->installed);

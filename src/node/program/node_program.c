@@ -11,8 +11,8 @@
 
 #include "node_program_impl.h"
 
-#define PROGRAM_SIZE_MAX (192u << 20)  /* bytes of memory for one program */
-#define PROGRAMS_SIZE_MAX (512u << 20) /* for all; beyond it only small ones continue */
+#define PROGRAMS_SIZE_MAX                                                                          \
+    (512u << 20) /* bytes of all programs; beyond it only small ones continue */
 #define SMALL_SIZE (256u << 10)
 /* A program that holds locks waits so long for a request, which may itself wait for a lock. */
 #define HOLD_US INSTANT_MS(50)

@@ -1,7 +1,7 @@
 /* node_program.h: the two sources of keys (value_type.h) on which a program runs
  * (docs/internals/scripts.md).
  *
- *   at the sequencer    In a `together` namespace, a program runs within one step, and its changes
+ *   at the sequencer    In a `together` namespace, a program runs on open keys, and its changes
  *                       join one entry of the log (node_strong_direct.c).
  *   at the entry peer   In any strong namespace, it runs on working copies, which one transaction
  *                       validates and commits (node_program.c).

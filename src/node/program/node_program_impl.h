@@ -7,7 +7,8 @@
 #include "value_type.h"
 
 #define PROGRAMS_MAX 8192u
-#define PROGRAM_REQUESTS_MAX 64u /* in flight for one program */
+#define PROGRAM_SIZE_MAX (192u << 20) /* bytes of memory for one program */
+#define PROGRAM_REQUESTS_MAX 64u      /* in flight for one program */
 
 /* The value of a working copy, and how much of its steps has led to it. */
 struct copy_state {

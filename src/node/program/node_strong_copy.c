@@ -4,7 +4,6 @@
 #include "quota/node_quota.h"
 
 #define WRITE_SIZE_MAX (128u << 20) /* bytes of all intermediate values */
-#define VOID_RUNS_MAX 6u /* they may take an expensive branch, and find only one row each */
 
 /* --- the private copies */
 
@@ -56,7 +55,7 @@ static void direct_open(struct direct *direct, struct direct_key *key)
     direct->time = direct->time > current->now.time ? direct->time : current->now.time;
     direct->time = direct->time > current->closed ? direct->time : current->closed;
     if (value->kind != CRDT_TOMBSTONE && value->expires != 0 &&
-        value->expires <= node_wall_ms(node)) {
+        value->expires <= direct->call.wall_ms) {
         node_direct_select(direct, key);
         key->now.value = (struct crdt_value){
             .kind = CRDT_TOMBSTONE,
@@ -73,9 +72,22 @@ static struct value_open **direct_open_value(struct direct_key *key)
     return key->key ? &key->key->now.open : &key->open;
 }
 
-/* Returns the copy of a key, or NULL after setting direct->status. If the key was not announced and
- * its row must be loaded, the run continues as if the key were absent. Its result is then void, but
- * it finds the other rows to load. Otherwise each of those would cost a run of its own. */
+/* Opens a key, or starts to load its row. If the key was not announced, the run continues as if it
+ * were absent. Its result is then void, but it finds the other rows to load. Otherwise each of
+ * those would cost a run of its own. */
+static void direct_load(struct direct *direct, struct direct_key *key, bool is_announced)
+{
+    if ((key->key = node_log_open(direct->node, direct->log, key->name))) {
+        direct_open(direct, key);
+        return;
+    }
+    key->hash_prefix = node_key_prefix(direct->node, direct->task->op.ns, key->name);
+    key->is_loaded = !is_announced && !node_direct_is_long(direct);
+    direct->is_missing = true;
+    direct->is_void |= key->is_loaded;
+}
+
+/* Returns the copy of a key, or NULL after setting direct->status. */
 static struct direct_key *direct_key(struct direct *direct, struct slice name, bool is_announced)
 {
     struct node *node = direct->node;
@@ -87,16 +99,13 @@ static struct direct_key *direct_key(struct direct *direct, struct slice name, b
     } else if (!key) {
         key = effects_alloc(node->fx, sizeof(*key));
         key->name = effects_copy(node->fx, name);
-        if (map_put(&direct->keys, name, key) != STATUS_OK) {
+        if (direct->keys.count >= direct->keys_max ||
+            map_put(&direct->keys, name, key) != STATUS_OK)
             status = STATUS_UNSUPPORTED;
-        } else if ((key->key = node_log_open(node, direct->log, name))) {
-            direct_open(direct, key);
-        } else {
-            key->hash_prefix = node_key_prefix(node, direct->task->op.ns, name);
-            direct->is_missing = true;
-            key->is_loaded = !is_announced && direct->task->retry.waits < VOID_RUNS_MAX;
-            direct->is_void |= key->is_loaded;
-        }
+        else
+            direct_load(direct, key, is_announced);
+    } else if (!key->key && direct->has_paused) {
+        direct_load(direct, key, is_announced);
     }
     if (key && key->is_loaded && status == STATUS_COLD)
         return key;
@@ -249,7 +258,7 @@ void node_direct_release(struct direct *direct)
 
     for (const struct map_entry *at = NULL; (at = map_next(&direct->keys, at, NULL, &value));)
         if (((struct direct_key *)value)->key)
-            node_log_release(direct->node, ((struct direct_key *)value)->key);
+            node_log_release(direct->node, direct->log, ((struct direct_key *)value)->key);
 }
 
 void node_direct_close(struct direct *direct)
@@ -264,7 +273,9 @@ void node_direct_close(struct direct *direct)
         node_chunks_free(direct->round);
         direct->node->value_type->close(key->open);
     }
+    direct->node->value_type->abandon(&direct->suspension);
     map_close(&direct->keys);
+    buffer_close(&direct->reply);
     buffer_close(&direct->events);
 }
 
@@ -284,7 +295,7 @@ void node_direct_put_used(const struct direct *direct, struct buffer *reply)
                               ? type->next_expiry(key->first.value.body)
                               : 0;
 
-        if (key->is_loaded && (expiry == 0 || expiry > node_wall_ms(direct->node)))
+        if (key->is_loaded && (expiry == 0 || expiry > direct->call.wall_ms))
             type->put_used(reply, &(struct value_used){key->name, direct_revision(&key->first),
                                                        direct_revision(&key->now)});
     }

@@ -1,14 +1,18 @@
 /* node_strong_direct.c: runs a program, a transaction or a barrier at the sequencer of a `together`
  * namespace (docs/internals/log.md#requests).
  *
- * The request runs within one step. If it finishes, its changes join one entry of the log. If a key
- * is not available, they are rolled back, and the request runs again from its start. */
+ * If the request finishes, its changes join one entry of the log. If a key is not available, they
+ * are rolled back, and the request runs again from its start. A long program pauses instead. */
 #include "node_strong_direct.h"
 
 #define RUNS_MAX 100u     /* then the request is declined */
 #define FULL_TRIES_MAX 4u /* then even the reserves of the disks are used up */
 #define RUNS_PER_WAIT 10u /* as which a wait for a lock or a chunk counts */
 #define QUERY_POLL_US INSTANT_MS(200)
+#define KEYS_MAX (1u << 20)
+#define COMMIT_US                                                                                  \
+    INSTANT_MS(250) /* before its deadline, a program is declined instead of paused                \
+                     */
 
 /* --- transactions */
 
@@ -153,8 +157,8 @@ static enum status direct_ask(void *context, const struct value_query *query, st
     return direct->status;
 }
 
-/* Runs the request. COLD: it has to wait. */
-static enum status direct_execute(struct direct *direct, struct buffer *reply)
+/* Runs the request for one time slice. COLD: it has to wait. */
+static enum status direct_execute(struct direct *direct)
 {
     struct node *node = direct->node;
     struct value_keys keys = {.ns = direct->task->op.ns,
@@ -163,28 +167,29 @@ static enum status direct_execute(struct direct *direct, struct buffer *reply)
                               .mark = node_direct_mark,
                               .undo = node_direct_undo,
                               .ask = direct_ask,
-                              .context = direct};
-    struct value_call call = node_value_call(node, node_wall_ms(node));
-    const struct op *op = &direct->task->op;
+                              .suspension = &direct->suspension,
+                              .context = direct,
+                              .is_direct = true};
     enum status status;
 
     if (direct->task->retry.waits >= RUNS_MAX || !node_clock_is_known(node))
         return STATUS_UNSUPPORTED;
-    call.steps = op->kv.body;
-    call.seed = hash_xxh64(op->kv.once.actor, &op->kv.once.stamp, sizeof(op->kv.once.stamp));
-    call.default_expiry = node_value_expiry(node, op->ns, call.wall_ms);
-    call.clock = &node->script_clock;
-    status = op->kv.update == UPDATE_DIRECT ? direct_transaction(direct, reply)
-             : node->value_type->run        ? node->value_type->run(&call, &keys, reply)
-                                            : STATUS_UNSUPPORTED;
+    direct->call.context = node->fx;
+    direct->status = STATUS_OK;
+    direct->suspension.work = direct->write_size = 0;
+    direct->keys_max = direct->keys.count + TXN_SCRIPT_PARTS_MAX;
+    status = direct->task->op.kv.update == UPDATE_DIRECT
+                 ? direct_transaction(direct, &direct->reply)
+             : node->value_type->run ? node->value_type->run(&direct->call, &keys, &direct->reply)
+                                     : STATUS_UNSUPPORTED;
     return direct->is_void ? STATUS_COLD : direct->status == STATUS_OK ? status : direct->status;
 }
 
 /* Commits the changes and the reply of a request that has run with this status. Returns its
  * verdict, and sets `has_changed`. */
-static enum status direct_commit(struct direct *direct, enum status status, struct buffer *reply,
-                                 bool *has_changed)
+static enum status direct_commit(struct direct *direct, enum status status, bool *has_changed)
 {
+    struct buffer *reply = &direct->reply;
     struct node *node = direct->node;
     struct node_task *task = direct->task;
     struct log_commit commit = {.writer = task->op.writer, .id = task->op.kv.once};
@@ -216,36 +221,103 @@ static enum status direct_commit(struct direct *direct, enum status status, stru
     return status;
 }
 
-static void direct_run(struct node *node, struct node_log *log, struct node_task *task)
+/* Returns whether a run that has ended with `status` can continue later with the keys that it has.
+ * The release of a lock, or a listing, would have to wait for it. */
+static bool direct_wants_pause(const struct direct *direct, enum status status)
 {
-    struct op op = {.kind = OP_UPDATE,
-                    .kv.update = UPDATE_EDIT,
-                    .kv.once = task->op.kv.once,
-                    .ns = task->op.ns};
-    struct node_task step = {.kind = TASK_OP, .op = op, .origin = node->self};
-    struct node_task round = {.kind = TASK_ROUND, .op = op};
-    struct direct direct = {
-        .node = node, .log = log, .task = task, .step = &step, .round = &round, .mark = 1};
-    buffer_auto reply = {.max = ANSWERS_SIZE_MAX};
-    bool has_changed = false;
-    enum status status;
+    return status == STATUS_INCOMPLETE || (status == STATUS_COLD && node_direct_is_long(direct) &&
+                                           !direct->blocked && !direct->is_asking);
+}
 
-    step.coord.next.actor = CRDT_SHOWN_ACTOR;
-    map_init(&direct.keys, TXN_SCRIPT_PARTS_MAX, node->founding.hash_seed);
-    buffer_init(&direct.events, VALUE_SIZE_MAX);
-    status = direct_execute(&direct, &reply);
-    if (direct.has_asked && status != STATUS_COLD)
+/* Pauses the request, which keeps the arena. False: it has no time or memory left. */
+static bool direct_pause(struct direct *direct, bool awaits_row)
+{
+    struct node *node = direct->node;
+
+    direct->hold.size = effects_swap_arena(node->fx, &direct->arena) + direct->suspension.size +
+                        direct->reply.capacity;
+    if (node->now + COMMIT_US >= direct->task->deadline || direct->hold.size > PROGRAM_SIZE_MAX ||
+        !node_log_hold(node, direct->log, &direct->hold, awaits_row)) {
+        (void)effects_swap_arena(node->fx, &direct->arena);
+        return false;
+    }
+    direct->has_paused = true;
+    list_push_back(&direct->hold.task, &direct->task->in_load);
+    return true;
+}
+
+static void direct_advance(struct direct *direct)
+{
+    struct node *node = direct->node;
+    struct node_task *task = direct->task;
+    enum status status = direct_execute(direct);
+    bool has_changed = false, wants_pause = direct_wants_pause(direct, status);
+    bool is_paused = wants_pause && direct_pause(direct, status == STATUS_COLD);
+
+    node_log_charge(node, direct->log, direct->suspension.work);
+    if (is_paused)
+        return;
+    effects_join_arena(node->fx, direct->arena);
+    status = wants_pause ? STATUS_UNSUPPORTED : status;
+    if (direct->has_asked && status != STATUS_COLD)
         node_query_forget(node, task);
     if (status != STATUS_COLD)
-        task->coord.verdict = direct_commit(&direct, status, &reply, &has_changed);
-    node_direct_release(&direct); /* the following may run other requests on its keys */
+        task->coord.verdict = direct_commit(direct, status, &has_changed);
+    node_direct_release(direct); /* the following may run other requests on its keys */
     if (status == STATUS_COLD)
-        direct_await(&direct);
+        direct_await(direct);
     else
-        node_log_await_commit(node, log, task);
+        node_log_await_commit(node, direct->log, task);
     if (has_changed)
-        direct_wake(&direct);
-    node_direct_close(&direct);
+        direct_wake(direct);
+    node_direct_close(direct);
+}
+
+static void direct_resume(struct node *node, struct log_hold *hold, struct node_task *task)
+{
+    struct direct *direct = (struct direct *)hold;
+    struct effects closing = {0}; /* a node that is being deleted has no arena */
+
+    if (task) {
+        (void)effects_swap_arena(node->fx, &direct->arena);
+        direct_advance(direct);
+        return;
+    }
+    effects_join_arena(node->fx ? node->fx : &closing, direct->arena);
+    node_direct_release(direct);
+    node_direct_close(direct);
+    effects_close(&closing);
+}
+
+static void direct_run(struct node *node, struct node_log *log, struct node_task *task)
+{
+    const struct dot *once = &task->op.kv.once;
+    struct direct *direct = effects_alloc(node->fx, sizeof(*direct));
+    struct node_task *step = direct->step = effects_alloc(node->fx, sizeof(*step));
+    struct node_task *round = direct->round = effects_alloc(node->fx, sizeof(*round));
+
+    direct->hold.resume = direct_resume;
+    list_init(&direct->hold.task);
+    direct->node = node;
+    direct->log = log;
+    direct->task = task;
+    direct->mark = 1;
+    direct->call = node_value_call(node, node_wall_ms(node));
+    direct->call.steps = task->op.kv.body;
+    direct->call.seed = hash_xxh64(once->actor, &once->stamp, sizeof(once->stamp));
+    direct->call.default_expiry = node_value_expiry(node, task->op.ns, direct->call.wall_ms);
+    direct->call.clock = &node->script_clock;
+    map_init(&direct->keys, KEYS_MAX, node->founding.hash_seed);
+    buffer_init(&direct->events, VALUE_SIZE_MAX);
+    buffer_init(&direct->reply, ANSWERS_SIZE_MAX);
+    step->op = round->op = (struct op){
+        .kind = OP_UPDATE, .kv.update = UPDATE_EDIT, .kv.once = *once, .ns = task->op.ns};
+    step->kind = TASK_OP;
+    step->origin = node->self;
+    step->coord.wall_ms = direct->call.wall_ms;
+    step->coord.next.actor = CRDT_SHOWN_ACTOR;
+    round->kind = TASK_ROUND;
+    direct_advance(direct);
 }
 
 void node_direct_begin(struct node *node, struct node_task *task)

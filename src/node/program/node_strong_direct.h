@@ -25,12 +25,20 @@ struct direct_key {
     bool is_loaded, has_expired;
 };
 
+/* It is stored in the arena of the step, like its keys and their values. */
 struct direct {
+    struct log_hold hold;
+    struct effects_chunk *arena; /* owned while it is paused */
     struct node *node;
     struct node_log *log;
     struct node_task *task;
-    struct node_task *step;     /* stands for the request on one key */
-    struct node_task *round;    /* stands for that key's round, and holds its chunks */
+    struct node_task *step;  /* stands for the request on one key */
+    struct node_task *round; /* stands for that key's round, and holds its chunks */
+    struct value_call call;
+    struct value_suspension suspension;
+    struct buffer reply;
+    bool has_paused;
+    size_t keys_max;            /* in this time slice */
     struct map keys;            /* name -> struct direct_key */
     struct direct_key *blocked; /* it needs a round first, or its chunks */
     bool is_missing;            /* a row is being loaded */
@@ -43,6 +51,15 @@ struct direct {
     size_t write_size;
     uint64_t time; /* the changes must be dated after this */
 };
+
+#define VOID_RUNS_MAX 6u /* they may take an expensive branch, and find only one row each */
+
+/* Returns whether a request waits for a row without giving up the work that it has done. */
+static inline bool node_direct_is_long(const struct direct *direct)
+{
+    return direct->has_paused || (direct->task->op.kv.update == UPDATE_PROGRAM &&
+                                  direct->task->retry.waits >= VOID_RUNS_MAX);
+}
 
 /* Makes an object of a value. */
 void node_direct_object(const struct direct_value *value, struct crdt_object *object);

@@ -172,6 +172,26 @@ void effects_hold_blob(struct effects *effects, struct blob *blob)
     effects->blobs[effects->blob_count++] = blob;
 }
 
+size_t effects_swap_arena(struct effects *effects, struct effects_chunk **other)
+{
+    struct effects_chunk *own = effects->chunks;
+    size_t size = 0;
+
+    effects->chunks = *other;
+    for (*other = own; own; own = own->next)
+        size += own->size;
+    return size;
+}
+
+void effects_join_arena(struct effects *effects, struct effects_chunk *other)
+{
+    struct effects_chunk **end = &effects->chunks;
+
+    while (*end)
+        end = &(*end)->next;
+    *end = other;
+}
+
 void *effects_copy_items(struct effects *effects, const void *items, size_t size)
 {
     return (void *)(uintptr_t)effects_copy(effects, slice_of(items, size)).data;

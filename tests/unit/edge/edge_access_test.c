@@ -333,10 +333,11 @@ TEST(test_H5_a_declined_script_does_not_run_after_its_token_ends)
     reconnect(&owner->client, &CALLERS[5]);
     owner_says(owner, "EVAL return~redis.call('INCR','mine') 0", ":1\r\n");
     owner->client.edge->config.together = client_is_ordered; /* whose sequencer declines it */
-    assert_true(redis_ask(&owner->client, "EVAL for~i=1,1e7~do~end~redis.call('INCR','mine') 0"));
+    assert_true(redis_ask(&owner->client, "EVAL redis.call('INCR','mine') 0"));
     token.is_revoked = true;
     assert_int_equal(tokens_merge(tokens, &token), STATUS_OK);
-    assert_false(owner_answer(owner));
+    assert_false(redis_reply(&owner->client, &(struct result){.status = STATUS_UNSUPPORTED,
+                                                              .outcome = OUTCOME_NOT_STORED}));
     assert_has(client_take(&owner->client), "-NOAUTH ");
     owner_close(owner);
     tokens_delete(tokens);

@@ -40,10 +40,7 @@ struct part_reply compose_check(struct compose *c, struct part_reply reply)
 /* Ends a command that exceeds a limit. It has those of a script. */
 static void compose_exceed(struct compose *c, uint64_t limit, const char *unit)
 {
-    if (c->run->keys->suspension)
-        (void)compose_fail(c, "ERR the script needs more than %" PRIu64 " %s", limit, unit);
-    else if (!c->has_failed)
-        c->has_failed = !run_stop(c->run, PROGRAM_DECLINED, 0);
+    (void)compose_fail(c, "ERR the script needs more than %" PRIu64 " %s", limit, unit);
 }
 
 static void compose_charge(struct compose *c, uint64_t work)
@@ -56,11 +53,10 @@ static void compose_charge(struct compose *c, uint64_t work)
 
 void *compose_alloc(struct compose *c, uint64_t size)
 {
-    size_t limit = run_limits(c->run)->memory;
     void **block;
 
-    if (size > limit - c->memory)
-        compose_exceed(c, limit, "bytes of memory");
+    if (size > RESP_SCRIPT_MEMORY - c->memory)
+        compose_exceed(c, RESP_SCRIPT_MEMORY, "bytes of memory");
     if (c->has_failed)
         return NULL;
     if (!(block = malloc(sizeof *block + size))) {

@@ -1,13 +1,12 @@
 /* redis_run.c: runs the units of a program (redis_program.h) in order.
  *
- * If a unit is stopped, the earlier ones are kept, unless it has already changed a key. A program
- * with a suspension continues at the command that was interrupted. */
+ * If a unit is stopped, the earlier ones are kept, unless it has already changed a key. A
+ * suspended program continues at the command that was interrupted. */
 #include <stdlib.h>
 
 #include "redis_run.h"
 
 #define PROGRAM_WORK 300000u /* units (script.h), after which no further unit begins: 3 ms */
-#define UNIT_WORK 1000000u   /* after which a unit is declined, unless it can be suspended */
 /* Bytes of reply after which no further unit begins. The reply of a program that has written must
  * stay short enough to be kept for retries. */
 #define WRITE_REPLY_SIZE (32u << 10)
@@ -151,7 +150,6 @@ static bool run_take_unit(struct redis_run *run)
     run->progress.deletes = 0;
     run->before_unit = run->progress;
     run->before_unit.out = run->out->size;
-    run->work_max = run->keys->suspension ? UINT64_MAX : run->work + UNIT_WORK;
     return true;
 }
 
@@ -165,7 +163,7 @@ static bool run_watch(struct redis_run *run, const struct program_record *watch,
     edit_put(&out, &(struct edit_step){.kind = EDIT_IF_REVISION, .number = (int64_t)watch->number});
     if (!run_apply(run, watch->text, writer_done(&out), &answer))
         return false;
-    if (run->keys->suspension && run->keys->suspension->is_void)
+    if (run->keys->suspension->is_void)
         return run_check(run, STATUS_COLD);
     if (answer.kind != ANSWER_STOP)
         return true;
@@ -198,12 +196,11 @@ static bool run_record(struct redis_run *run, const struct program_record *recor
 /* Runs the rest of the current unit. */
 static bool run_unit(struct redis_run *run)
 {
-    struct value_suspension *suspension = run->keys->suspension;
     struct program_record record;
     struct run_count *counts;
 
     for (struct reader in = run->unit; program_take(&in, &record); run->unit = in) {
-        if (suspension && suspension->work > SCRIPT_SLICE)
+        if (run->keys->suspension->work > SCRIPT_SLICE)
             return run_check(run, STATUS_INCOMPLETE);
         if (record.kind == PROGRAM_WATCH ? !run_watch(run, &record, &in)
                                          : run_is_command(record.kind) && !run_record(run, &record))
@@ -212,7 +209,7 @@ static bool run_unit(struct redis_run *run)
     if (run->progress.deletes >= run->head.deletes_max)
         return run_stop(run, PROGRAM_UNAUDITED, run->progress.deletes);
     /* The client's own peer reads a large reply within its memory budget. */
-    if (!suspension && run->progress.writes == run->before_unit.writes &&
+    if (run->keys->is_direct && run->progress.writes == run->before_unit.writes &&
         run->out->size - run->before_unit.out > READ_REPLY_SIZE)
         return run_stop(run, PROGRAM_DECLINED, 0);
     counts = (void *)run->counts.data;
@@ -286,9 +283,8 @@ void redis_run_abandon(struct value_suspension *suspension)
     *suspension = (struct value_suspension){0};
 }
 
-/* A new program first waits for the keys that it has announced. */
-static enum status run_suspended(const struct value_call *call, const struct value_keys *keys,
-                                 struct buffer *reply)
+enum status redis_run(const struct value_call *call, const struct value_keys *keys,
+                      struct buffer *reply)
 {
     struct value_suspension *suspension = keys->suspension;
     struct redis_run *run = suspension->state;
@@ -300,30 +296,15 @@ static enum status run_suspended(const struct value_call *call, const struct val
     run->call = call;
     run->keys = keys;
     run->out = reply;
-    status = is_new ? run_open(run) : run_units(run);
-    if (is_new && status == STATUS_OK)
-        status = STATUS_COLD;
+    status = is_new ? run_open(run) : STATUS_OK;
+    if (status == STATUS_OK) /* copies of the announced keys must be loaded first */
+        status = is_new && !keys->is_direct ? STATUS_COLD : run_units(run);
     /* The wait compares the revisions, and a validation would only delay its place in the queue. */
-    if (status == STATUS_OK && run->will_wait && run->progress.writes == 0)
+    if (status == STATUS_OK && run->will_wait && run->progress.writes == 0 && !keys->is_direct)
         status = STATUS_MISSING;
     suspension->size = run->answers.capacity + run->text.capacity + run->written.capacity +
                        run->decoded.capacity + (run->script.lua ? script_size(run->script.lua) : 0);
     if (status != STATUS_COLD && status != STATUS_INCOMPLETE)
         redis_run_abandon(suspension);
-    return status;
-}
-
-enum status redis_run(const struct value_call *call, const struct value_keys *keys,
-                      struct buffer *reply)
-{
-    struct redis_run run = {.call = call, .keys = keys, .out = reply};
-    enum status status;
-
-    if (keys->suspension)
-        return run_suspended(call, keys, reply);
-    status = run_open(&run);
-    if (status == STATUS_OK)
-        status = run_units(&run);
-    run_close(&run);
     return status;
 }

@@ -77,9 +77,8 @@ struct redis_run {
     bool is_block, has_begun;
     bool will_wait; /* a blocking pop has taken nothing so far, and may wait */
     struct run_script script;
-    uint64_t steps;    /* so far; each gets another random seed */
-    uint64_t work;     /* units (script.h) so far */
-    uint64_t work_max; /* at which the current unit is declined */
+    uint64_t steps; /* so far; each gets another random seed */
+    uint64_t work;  /* units (script.h) so far */
 };
 
 /* --- redis_run.c */
@@ -105,8 +104,8 @@ static inline bool run_check(struct redis_run *run, enum status status)
 /* Interrupts the program unless something has fitted into the reply. */
 static inline bool run_fits(struct redis_run *run, bool has_fitted)
 {
-    return has_fitted || (run->keys->suspension ? run_check(run, STATUS_TOO_LARGE)
-                                                : run_stop(run, PROGRAM_DECLINED, 0));
+    return has_fitted || (run->keys->is_direct ? run_stop(run, PROGRAM_DECLINED, 0)
+                                               : run_check(run, STATUS_TOO_LARGE));
 }
 
 /* --- redis_run_key.c: commands on one key */
@@ -149,8 +148,6 @@ bool run_command(struct redis_run *run, const struct run_call *call, struct slic
 bool run_composed(struct redis_run *run, const struct run_call *call, struct slice *reply);
 
 /* --- redis_run_script.c */
-/* Returns the limits of a script, which depend on whether the program can be suspended. */
-const struct script_limits *run_limits(const struct redis_run *run);
 /* Starts or continues the script of a PROGRAM_EVAL, and appends its records to the reply. */
 bool run_eval(struct redis_run *run, uint64_t number, const struct run_call *call);
 

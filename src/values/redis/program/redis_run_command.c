@@ -84,19 +84,17 @@ static bool command_dispatch(struct redis_run *run, const struct run_call *call,
 
 bool run_command(struct redis_run *run, const struct run_call *call, struct slice *reply)
 {
-    struct value_suspension *suspension = run->keys->suspension;
-    bool may_undo = suspension || command_has_keys(call), is_done;
     struct run_progress before = run->progress;
+    bool is_done;
 
     before.out = run->out->size;
-    if (may_undo)
-        run->keys->mark(run->keys->context);
+    run->keys->mark(run->keys->context);
     is_done = command_dispatch(run, call, reply);
-    if (suspension && suspension->is_void) {
+    if (run->keys->suspension->is_void) {
         run->stop.kind = 0;
         is_done = run_check(run, STATUS_COLD);
     }
-    if (may_undo && (!is_done || (reply->data[0] == '-' && command_has_keys(call)))) {
+    if (!is_done || (reply->data[0] == '-' && command_has_keys(call))) {
         if (run->progress.writes != before.writes)
             run->keys->undo(run->keys->context);
         run->progress = before;

@@ -54,15 +54,13 @@ bool run_apply(struct redis_run *run, struct slice name, struct slice steps,
     enum status status;
     struct reader in;
 
-    if (run->work > run->work_max)
-        return run_stop(run, PROGRAM_DECLINED, 0);
     run->answers.size = 0;
     status = run->keys->apply(run->keys->context, name, steps, &run->answers);
     if (status != STATUS_OK && status != STATUS_NOT_MODIFIED)
         return run_check(run, status);
     work = STEP_WORK + run->cache->work - work + (steps.size + run->answers.size) / 256;
     run->work += work;
-    if (run->keys->suspension && !run->script.lua) /* a script is charged for its commands */
+    if (!run->script.lua) /* a script is charged for its commands */
         run->keys->suspension->work += work;
     in = reader_over(buffer_slice(&run->answers));
     *answer = reader_left(&in) > 0 ? edit_take_answer(&in) : (struct edit_answer){0};

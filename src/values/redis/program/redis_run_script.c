@@ -5,17 +5,6 @@
 #include "token.h"
 
 #define WORK_PER_US 100u
-/* The limits of a script that cannot be suspended. Beyond them its unit is declined. */
-#define DIRECT_SCRIPT_STEPS 1000000u /* instructions, and units of work: 10 ms */
-#define DIRECT_SCRIPT_MEMORY (32u << 20)
-
-const struct script_limits *run_limits(const struct redis_run *run)
-{
-    static const struct script_limits limits[] = {{DIRECT_SCRIPT_STEPS, DIRECT_SCRIPT_MEMORY},
-                                                  {RESP_SCRIPT_STEPS, RESP_SCRIPT_MEMORY}};
-
-    return &limits[run->keys->suspension != NULL];
-}
 
 /* Returns the error reply for a command that the script may not call, or NULL. */
 static const char *script_refusal(struct redis_run *run, const struct run_call *call)
@@ -115,10 +104,8 @@ static bool script_execute_call(void *context, struct script *script, struct sli
     else if (!script_command(run, &call, reply))
         return false;
     work = run->work - work;
-    if (run->keys->suspension) {
-        script_spend(script, work);
-        run->script.charged += work;
-    }
+    script_spend(script, work);
+    run->script.charged += work;
     if (is_public && !script_count_call(run, call.command))
         return false;
     run->script.has_failed_call = reply->data[0] == '-';
@@ -149,14 +136,14 @@ static bool script_find(struct redis_run *run, struct slice sha, struct slice *s
 
 static bool script_start(struct redis_run *run, uint64_t number, const struct run_call *call)
 {
-    struct value_suspension *suspension = run->keys->suspension;
+    static const struct script_limits limits = {RESP_SCRIPT_STEPS, RESP_SCRIPT_MEMORY};
     struct script_input input = {.is_read_only = number & EVAL_READ_ONLY,
                                  .is_library = number & EVAL_FUNCTION,
                                  .key_count = (uint32_t)number,
                                  .is_resp3 = call->is_resp3,
                                  .wall_ms = run->call->wall_ms,
                                  .code_cache = run->cache->code,
-                                 .slice_work = suspension ? &suspension->work : NULL,
+                                 .slice_work = &run->keys->suspension->work,
                                  .execute = script_execute_call,
                                  .context = run};
 
@@ -168,10 +155,8 @@ static bool script_start(struct redis_run *run, uint64_t number, const struct ru
     run->script = (struct run_script){.may_grow = number & EVAL_ALLOWS_OOM};
     if (!script_find(run, call->args[0], &input.text))
         return false;
-    if (run->work > run->work_max)
-        return run_stop(run, PROGRAM_DECLINED, 0);
     input.seed = run_seed(run);
-    run->script.lua = script_new(&input, run_limits(run));
+    run->script.lua = script_new(&input, &limits);
     return run_check(run, run->script.lua ? STATUS_OK : STATUS_OVERLOAD);
 }
 
@@ -205,7 +190,7 @@ bool run_eval(struct redis_run *run, uint64_t number, const struct run_call *cal
     if (state == SCRIPT_PAUSED)
         return run_check(run, STATUS_INCOMPLETE);
     if (state == SCRIPT_ABORTED) {
-        (void)run_stop(run, run->keys->suspension ? PROGRAM_EXCEEDED : PROGRAM_DECLINED, 0);
+        (void)run_stop(run, PROGRAM_EXCEEDED, 0);
         run->stop.text = script_reply(script->lua);
         return false;
     }

@@ -265,7 +265,7 @@ static inline void owner_put_used(const struct owner_keys *keys, struct buffer *
                                                           crdt_object_stamp_max(last->object)});
 }
 
-/* Runs a program as the sequencer does, or with a suspension as an entry peer does. */
+/* Runs a program as the sequencer does, or as an entry peer does. */
 static inline enum status owner_program(struct owner *owner, struct slice program, bool is_local,
                                         struct slice *reply)
 {
@@ -283,8 +283,9 @@ static inline enum status owner_program(struct owner *owner, struct slice progra
                                       owner_keys_mark,
                                       owner_keys_undo,
                                       owner_keys_ask,
-                                      is_local ? &suspension : NULL,
-                                      &keys};
+                                      &suspension,
+                                      &keys,
+                                      !is_local};
     struct buffer out;
     enum status status;
 

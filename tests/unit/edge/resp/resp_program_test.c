@@ -185,10 +185,10 @@ TEST(test_expensive_commands_count_towards_the_limit_of_a_script)
 
     owner_says(owner, "SETBIT k 8000000 1", ":0\r\n");
     assert_true(redis_ask(&owner->client,
-                          "EVAL redis.call('incr','n')~for~i=1,40~do~redis.call('bitcount','k')~"
+                          "EVAL redis.call('incr','n')~for~i=1,4000~do~redis.call('bitcount','k')~"
                           "end 0"));
     assert_int_equal(owner_program(owner, owner->client.op.kv.body, false, &reply), STATUS_OK);
-    assert_int_equal(reply.data[0], PROGRAM_DECLINED);
+    assert_int_equal(reply.data[0], PROGRAM_EXCEEDED);
     owner_close(owner);
 }
 

@@ -69,14 +69,13 @@ TEST(test_loading_a_script_does_not_run_it)
 
 #define DRAIN "local~t={}~for~i=1,6000~do~t['k'..i]=1~end~while~next(t)~do~t[next(t)]=nil~end~"
 
-/* Its owner gives up once. The entry peer runs it in slices, and its change is made once. */
-TEST(test_a_slow_script_leaves_its_owner_and_runs_in_slices)
+TEST(test_a_slow_script_runs_in_slices_at_the_sequencer)
 {
     struct owner *owner = owner_open_together();
 
     owner_says(owner, "EVAL redis.call('incr',KEYS[1])~" DRAIN COUNT " 1 k", ":2\r\n");
     assert_true(owner->pauses >= 20);
-    assert_true(owner->programs == 1 && owner->local_programs == 1);
+    assert_true(owner->programs == 1 && owner->local_programs == 0);
     owner_says(owner, "GET k", "$1\r\n2\r\n");
     owner_close(owner);
 }
@@ -91,7 +90,9 @@ TEST(test_commands_that_scan_a_value_count_as_work_at_the_owner)
             "EVAL local~t={}~for~i=1,5000~do~t[i]=i~end~redis.call('rpush','k',unpack(t)) 0");
     assert_true(
         redis_ask(&owner->client, "EVAL for~i=1,300~do~redis.call('lpos',KEYS[1],'x')~end 1 k"));
-    assert_true(owner_answer(owner));
+    owner->pauses = 0;
+    assert_false(owner_answer(owner));
+    assert_true(owner->pauses >= 4);
     owner_close(owner);
 }
 

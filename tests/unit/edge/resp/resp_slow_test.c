@@ -172,9 +172,9 @@ TEST(test_monitor_shows_the_commands_of_a_script_once)
     const char *text;
 
     take(&monitor, "MONITOR", 0);
-    assert_true(redis_ask(
-        &owner->client, "EVAL local~n=redis.call('incr',KEYS[1])~for~i=1,1e7~do~end~return~n 1 a"));
-    assert_true(owner_answer(owner));
+    assert_true(redis_ask(&owner->client, "EVAL return~redis.call('incr',KEYS[1]) 1 a"));
+    assert_true(redis_reply(&owner->client, &(struct result){.status = STATUS_UNSUPPORTED,
+                                                             .outcome = OUTCOME_NOT_STORED}));
     owner_other(owner, "SET a 5");
     while (owner_answer(owner))
         continue;

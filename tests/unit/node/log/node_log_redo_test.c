@@ -223,3 +223,73 @@ TEST(test_a_rollback_sees_changes_after_a_listing_of_its_time)
     assert_string_equal(command(log.net, 2, "EXISTS new"), ":0");
     net_delete(log.net);
 }
+
+/* --- long scripts */
+
+#define LONG_SCRIPT                                                                                \
+    "redis.call('ZADD','k',-1,'first');for i=1,30000 do redis.call('DEL','a'..i,'b'..i) end;"      \
+    "return redis.call('ZADD','k',-2,'last')"
+
+/* Sends that script, and returns when the sequencer has paused it. */
+static ticket start_long_script(struct log_net log, unsigned peer)
+{
+    static const char sha[] = "0123456789012345678901234567890123456789";
+    struct op op = {.kind = OP_UPDATE,
+                    .kv = {.update = UPDATE_PROGRAM, .is_multi_row = true, .returns_value = true},
+                    .is_brief = true,
+                    .ns = slice_text(LOCKS)};
+    buffer_auto program = {.max = 10000};
+    const struct slice name = slice_text(sha);
+    ticket given;
+
+    assert_true(program_put_head(
+        &program, &(struct program_head){.deletes_max = UINT32_MAX, .trace_us = UINT32_MAX}));
+    assert_true(program_put_source(&program, sha, slice_text(LONG_SCRIPT)));
+    assert_true(program_put_command(&program, PROGRAM_EVAL, 0, &name, 1));
+    op.kv.body = buffer_slice(&program);
+    given = net_ask(log.net, peer, &op);
+    for (unsigned i = 0; !node_log_find(log.net->peers[log.owners[0]].node, op.ns)->hold; i++) {
+        assert_true(i < 100);
+        net_run(log.net, 1);
+    }
+    return given;
+}
+
+TEST(test_a_long_script_holds_its_namespace_and_commits_once)
+{
+    struct log_net log = leaderboard(true);
+
+    (void)start_long_script(log, log.owners[1]);
+    assert_string_equal(command(log.net, log.owners[2], "ZCARD k"), ":3002");
+    assert_int_equal(counted(log.net, METRIC_LOG_TAKEOVERS), 1);
+    net_delete(log.net);
+}
+
+TEST(test_a_paused_script_runs_again_at_the_next_sequencer)
+{
+    struct log_net log = leaderboard(true);
+    ticket given = start_long_script(log, log.owners[1]);
+
+    net_kill(log.net, log.owners[0]);
+    while (log.net->reply.ticket != given)
+        net_run(log.net, 1);
+    assert_int_equal(log.net->reply.status, STATUS_OK);
+    assert_string_equal(command(log.net, log.owners[2], "ZCARD k"), ":3002");
+    net_delete(log.net);
+}
+
+TEST(test_a_paused_script_that_times_out_changes_nothing)
+{
+    struct log_net log = leaderboard(true);
+    struct node *node = log.net->peers[log.owners[0]].node;
+    struct node_task *task;
+
+    (void)start_long_script(log, log.owners[0]);
+    task = list_entry(node_log_find(node, slice_text(LOCKS))->hold->task.next, struct node_task,
+                      in_load);
+    heap_set(&node->timers, &task->timer.in_timers, task->deadline = node->now);
+    net_run(log.net, 100);
+    assert_int_equal(log.net->reply.status, STATUS_DEADLINE);
+    assert_string_equal(command(log.net, log.owners[0], "ZCARD k"), ":3000");
+    net_delete(log.net);
+}

@@ -1,0 +1,84 @@
+/* node_log_hold.c: shares a peer between the namespaces of which it is the sequencer
+ * (docs/internals/log.md#long-requests). Each gets a limited amount of work in a loop iteration. A
+ * request that needs more pauses, and holds the log of its namespace meanwhile. */
+#include "node_log_impl.h"
+
+#define ITERATION_WORK 1000000u    /* units (script.h), after which no request begins: 10 ms */
+#define HELD_SIZE_MAX (512u << 20) /* bytes of all paused requests */
+#define ROW_POLL_US INSTANT_MS(20) /* a load normally ends the pause earlier */
+#define ALIVE_US INSTANT_MS(100)
+
+static void hold_continue_by(struct node *node, struct node_log *log, instant when)
+{
+    log->continue_at = instant_min(log->continue_at, when);
+    node_logs_wake(node, when);
+}
+
+bool node_log_hold(struct node *node, struct node_log *log, struct log_hold *hold, bool awaits_row)
+{
+    if (node->state.logs->held_size + hold->size > HELD_SIZE_MAX)
+        return false;
+    node->state.logs->held_size += hold->size;
+    log->hold = hold;
+    hold_continue_by(node, log, node->now + (awaits_row ? ROW_POLL_US : 1));
+    return true;
+}
+
+void node_log_charge(struct node *node, struct node_log *log, uint64_t work)
+{
+    log->work += work;
+    if (log->work > ITERATION_WORK && !log->hold)
+        hold_continue_by(node, log, node->now + 1);
+}
+
+bool node_log_is_busy(const struct node_log *log)
+{
+    return log->hold || log->work > ITERATION_WORK;
+}
+
+static void hold_resume(struct node *node, struct node_log *log)
+{
+    struct log_hold *hold = log->hold;
+    struct list *link = list_pop_front(&hold->task);
+
+    log->hold = NULL;
+    node->state.logs->held_size -= hold->size;
+    hold->resume(node, hold, link ? list_entry(link, struct node_task, in_load) : NULL);
+}
+
+void node_log_unhold(struct node *node, struct node_log *log, struct list *waiters)
+{
+    if (!log->hold)
+        return;
+    list_move_all(waiters, &log->hold->task);
+    hold_resume(node, log);
+}
+
+/* An entry peer fails over from a sequencer that is silent (node_forward.c). It ignores a reply to
+ * no request, but notes that the sender is alive. */
+static void hold_keep_alive(struct node *node, struct node_log *log)
+{
+    if (node->now < log->alive_at)
+        return;
+    if (node->now < log->alive_at + INSTANT_S(1)) /* otherwise the hold has just begun */
+        list_each (struct node_peer, peer, &node->peer_list, in_peers)
+            if (peer->link && peer->link->state == LINK_READY)
+                node_send_reply(node, peer->id8, 0, &(struct message){.kind = MESSAGE_OP_REPLY});
+    log->alive_at = node->now + ALIVE_US;
+}
+
+bool node_log_continue(struct node *node, struct node_log *log)
+{
+    bool is_due = log->continue_at <= node->now;
+
+    if (is_due || !node_log_is_busy(log))
+        log->work = 0;
+    if (!is_due)
+        return false;
+    log->continue_at = INSTANT_NEVER;
+    if (log->hold) {
+        hold_keep_alive(node, log);
+        hold_resume(node, log);
+    }
+    return true;
+}
