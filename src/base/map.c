@@ -13,6 +13,10 @@
 #define uthash_nonfatal_oom(entry) ((entry)->is_lost = true)
 #include <uthash.h>
 
+/* The table grows when a chain reaches this length. Each link of a chain is a cache miss. */
+#undef HASH_BKT_CAPACITY_THRESH
+#define HASH_BKT_CAPACITY_THRESH 7u
+
 struct map_entry {
     UT_hash_handle hh;
     void *value;   /* the caller's, never NULL */
