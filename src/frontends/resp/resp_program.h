@@ -8,7 +8,7 @@
 #include "txn.h"
 
 #define PROGRAM_COMMANDS_MAX 1024u
-#define PROGRAM_DIRECT_MAX (2u << 20) /* bytes of a program that goes to a sequencer */
+#define PROGRAM_DIRECT_MAX (2u << 20) /* bytes at a sequencer, unless the first unit needs more */
 
 /* The state of a blocking command (resp_wait.c). */
 struct resp_wait {

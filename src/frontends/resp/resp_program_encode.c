@@ -243,7 +243,7 @@ bool resp_program_encode(struct resp_call *first, bool is_prepared)
                 break;
         }
     program->count = count;
-    program->is_local |= size > PROGRAM_DIRECT_MAX;
+    program->is_local |= size > (program->is_needed ? VALUE_SIZE_MAX : PROGRAM_DIRECT_MAX);
     encoder.out->size = size;
     resp_args(first); /* reading the others has overwritten them */
     return program->units > 0;

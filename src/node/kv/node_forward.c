@@ -13,10 +13,11 @@
  * until it speaks again: a machine without power costs one turn, not one for each change. */
 #include "node_request_impl.h"
 
-#define TRY_US_MIN INSTANT_MS(50)  /* an owner gets at least this long */
-#define ORDER_US INSTANT_MS(500)   /* the first owner of a key with one order gets no longer */
-#define LAST_US_MAX INSTANT_S(10)  /* with more time left, a lost request would wait too long */
-#define DELETE_US_MAX INSTANT_S(4) /* the deletes of a flush have a minute, and a client waits */
+#define TRY_US_MIN INSTANT_MS(50)   /* an owner gets at least this long */
+#define ORDER_US INSTANT_MS(500)    /* the first owner of a key with one order gets no longer */
+#define LAST_US_MAX INSTANT_S(10)   /* with more time left, a lost request would wait too long */
+#define DELETE_US_MAX INSTANT_S(4)  /* the deletes of a flush have a minute, and a client waits */
+#define EXTEND_US_MAX INSTANT_S(30) /* after which a request's timeout is no longer restarted */
 #define BUSY_RTTS 32u /* round trips for which an owner that keeps talking is waited for */
 #define QUIET_RTTS 4u /* it may send nothing for so long while a transaction holds the lock */
 #define MARGIN 8      /* of a turn: for the way there, and clocks that run apart */
@@ -389,6 +390,22 @@ static void forward_raise_limit(struct node *node, struct node_task *task,
     node_task_begin(node, task);
 }
 
+void node_forward_extend(struct node *node, uint64_t sequencer, struct slice ns)
+{
+    instant deadline = node->now + INSTANT_MS(node->config.request_timeout_ms);
+
+    pool_each (struct node_task, task, &node->tasks) {
+        if (task->id == 0 || !node_task_runs(task) || task->is_cancelled ||
+            (task->kind == TASK_CLIENT && task->op.timeout_ms != 0) || task->deadline >= deadline ||
+            node->now >= task->started + EXTEND_US_MAX || !slice_equal(task->op.ns, ns))
+            continue;
+        if (task->step == STEP_AWAY && task->away.to == sequencer)
+            task->deadline = deadline;
+        else if (task->step == STEP_ROUND && sequencer == node->self)
+            node_task_timed(node, task, 0);
+    }
+}
+
 void node_forward_answered(struct node *node, uint64_t peer, const struct frame *frame,
                            const struct message *message)
 {
@@ -397,6 +414,8 @@ void node_forward_answered(struct node *node, uint64_t peer, const struct frame 
     struct node_outcome outcome;
 
     node_history_raise(node, reply->floor);
+    if (frame->request == 0)
+        node_forward_extend(node, peer, reply->object);
     if (task && forward_is_late_success(task, peer, reply)) {
         forward_outcome(node, reply, &outcome);
         node_hot_answered(node, task, &outcome);

@@ -54,17 +54,22 @@ void node_log_unhold(struct node *node, struct node_log *log, struct list *waite
     hold_resume(node, log);
 }
 
-/* An entry peer fails over from a sequencer that is silent (node_forward.c). It ignores a reply to
- * no request, but notes that the sender is alive. */
+/* The requests that wait for a hold must neither time out nor fail over. A reply to no request
+ * tells their entry peers so. */
 static void hold_keep_alive(struct node *node, struct node_log *log)
 {
+    struct message notice = {.kind = MESSAGE_OP_REPLY, .op_reply.object = log->ns};
+    bool has_just_begun = node->now >= log->alive_at + INSTANT_S(1);
+
     if (node->now < log->alive_at)
         return;
-    if (node->now < log->alive_at + INSTANT_S(1)) /* otherwise the hold has just begun */
-        list_each (struct node_peer, peer, &node->peer_list, in_peers)
-            if (peer->link && peer->link->state == LINK_READY)
-                node_send_reply(node, peer->id8, 0, &(struct message){.kind = MESSAGE_OP_REPLY});
     log->alive_at = node->now + ALIVE_US;
+    if (has_just_begun)
+        return;
+    node_forward_extend(node, node->self, log->ns);
+    list_each (struct node_peer, peer, &node->peer_list, in_peers)
+        if (peer->link && peer->link->state == LINK_READY)
+            node_send_reply(node, peer->id8, 0, &notice);
 }
 
 bool node_log_continue(struct node *node, struct node_log *log)
@@ -78,6 +83,7 @@ bool node_log_continue(struct node *node, struct node_log *log)
     log->continue_at = INSTANT_NEVER;
     if (log->hold) {
         hold_keep_alive(node, log);
+        node_log_rows_trim(node, log);
         hold_resume(node, log);
     }
     return true;

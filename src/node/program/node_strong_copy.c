@@ -3,6 +3,7 @@
 #include "node_strong_direct.h"
 #include "quota/node_quota.h"
 
+#define OPEN_WORK 200u              /* units (script.h) of the time slice that a key costs */
 #define WRITE_SIZE_MAX (128u << 20) /* bytes of all intermediate values */
 
 /* --- the private copies */
@@ -77,6 +78,7 @@ static struct value_open **direct_open_value(struct direct_key *key)
  * those would cost a run of its own. */
 static void direct_load(struct direct *direct, struct direct_key *key, bool is_announced)
 {
+    direct->suspension.work += OPEN_WORK;
     if ((key->key = node_log_open(direct->node, direct->log, key->name))) {
         direct_open(direct, key);
         return;
@@ -165,6 +167,8 @@ enum status node_direct_apply(void *context, struct slice name, struct slice ste
         if (key->mark != direct->mark) {
             key->marked = key->now;
             key->savepoint = savepoint;
+            key->next_changed = direct->changed;
+            direct->changed = key;
         }
         key->mark = direct->mark;
         key->now = (struct direct_value){object->values[0], true, true};
@@ -191,20 +195,15 @@ void node_direct_mark(void *context)
     struct direct *direct = context;
 
     direct->mark++;
+    direct->changed = NULL;
     direct->marked_events = direct->events.size;
 }
 
 void node_direct_undo(void *context)
 {
     struct direct *direct = context;
-    const struct map_entry *at = NULL;
-    void *value;
 
-    while ((at = map_next(&direct->keys, at, NULL, &value))) {
-        struct direct_key *key = value;
-
-        if (key->mark != direct->mark)
-            continue;
+    for (struct direct_key *key = direct->changed; key; key = key->next_changed) {
         key->now = key->marked;
         direct->node->value_type->rollback(*direct_open_value(key), key->savepoint);
     }
@@ -250,6 +249,26 @@ enum status node_direct_prepare(struct direct *direct, struct log_commit *commit
     if (commit->count > 0 && node_history_is_on(node, ns))
         commit->time = node_history_next_time(node, ns, direct->time);
     return status;
+}
+
+void node_direct_trim(struct direct *direct)
+{
+    const struct map_entry *at;
+    void *value;
+
+    while ((at = map_next(&direct->keys, direct->kept, NULL, &value))) {
+        struct direct_key *key = value;
+
+        if (!key->is_loaded || key->now.is_changed) {
+            direct->kept = at;
+            continue;
+        }
+        node_direct_select(direct, key);
+        node_evict_note_use(direct->node, &direct->step->op);
+        node_chunks_free(direct->round);
+        node_log_release(direct->node, direct->log, key->key);
+        (void)map_remove(&direct->keys, key->name);
+    }
 }
 
 void node_direct_release(struct direct *direct)

@@ -241,6 +241,8 @@ static bool direct_pause(struct direct *direct, bool awaits_row)
         (void)effects_swap_arena(node->fx, &direct->arena);
         return false;
     }
+    if (!awaits_row && !node->value_type->wants_used(direct->call.steps))
+        node_direct_trim(direct);
     direct->has_paused = true;
     list_push_back(&direct->hold.task, &direct->task->in_load);
     return true;

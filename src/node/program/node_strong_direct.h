@@ -18,8 +18,9 @@ struct direct_key {
     struct log_key *key; /* NULL: its row is being loaded */
     uint64_t hash_prefix;
     struct direct_value first, marked, now;
-    uint32_t mark;           /* to which `marked` and `savepoint` belong */
-    const void *savepoint;   /* of the open value */
+    uint32_t mark;         /* to which `marked` and `savepoint` belong */
+    const void *savepoint; /* of the open value */
+    struct direct_key *next_changed;
     struct value_open *open; /* owned; it stands for that of a key that is taken for absent */
     struct round_chunks *chunks;
     bool is_loaded, has_expired;
@@ -38,15 +39,17 @@ struct direct {
     struct value_suspension suspension;
     struct buffer reply;
     bool has_paused;
-    size_t keys_max;            /* in this time slice */
-    struct map keys;            /* name -> struct direct_key */
-    struct direct_key *blocked; /* it needs a round first, or its chunks */
-    bool is_missing;            /* a row is being loaded */
-    bool has_asked, is_asking;  /* it has had a query; it waits for the answer to one */
-    bool is_void;               /* the run has taken such a row for absent */
-    enum status status;         /* why the run cannot finish */
+    const struct map_entry *kept; /* the last key that node_direct_trim has kept */
+    size_t keys_max;              /* in this time slice */
+    struct map keys;              /* name -> struct direct_key */
+    struct direct_key *blocked;   /* it needs a round first, or its chunks */
+    bool is_missing;              /* a row is being loaded */
+    bool has_asked, is_asking;    /* it has had a query; it waits for the answer to one */
+    bool is_void;                 /* the run has taken such a row for absent */
+    enum status status;           /* why the run cannot finish */
     uint32_t mark;
-    struct buffer events; /* n x (key size u16 | key | revision u64 | size u32 | events) */
+    struct direct_key *changed; /* the first of the keys that have changed since that mark */
+    struct buffer events;       /* n x (key size u16 | key | revision u64 | size u32 | events) */
     size_t marked_events;
     size_t write_size;
     uint64_t time; /* the changes must be dated after this */
@@ -73,6 +76,8 @@ void node_direct_mark(void *context);
 void node_direct_undo(void *context);
 /* Checks the changes against the quota and the disks, and prepares their commit. */
 enum status node_direct_prepare(struct direct *direct, struct log_commit *commit);
+/* Drops the unchanged keys of a paused request. They cannot change while it holds the log. */
+void node_direct_trim(struct direct *direct);
 /* Rolls back the changes that were not committed. */
 void node_direct_release(struct direct *direct);
 /* Frees the copies. */

@@ -265,6 +265,23 @@ TEST(test_a_long_script_holds_its_namespace_and_commits_once)
     net_delete(log.net);
 }
 
+TEST(test_requests_do_not_time_out_while_a_script_makes_progress)
+{
+    struct log_net log = leaderboard(true);
+    struct net_peer *sequencer = &log.net->peers[log.owners[0]];
+    ticket given = start_long_script(log, log.owners[1]);
+    instant began = log.net->now;
+
+    while (log.net->reply.ticket != given) { /* each slice takes 100 ms */
+        sequencer->sleeps_until = log.net->now + INSTANT_MS(100);
+        net_run(log.net, 101);
+    }
+    assert_true(log.net->now > began + INSTANT_S(3));
+    assert_int_equal(log.net->reply.status, STATUS_OK);
+    assert_int_equal(counted(log.net, METRIC_LOG_TAKEOVERS), 1);
+    net_delete(log.net);
+}
+
 TEST(test_a_paused_script_runs_again_at_the_next_sequencer)
 {
     struct log_net log = leaderboard(true);
