@@ -134,9 +134,11 @@ enum status node_new(struct node **made, const struct node_config *config,
     node->serial = node->epoch >> SERIAL_SHIFT;
     prng_init(&node->prng, node_random(node));
     node->tokens = tokens_new();
+    /* A blocked client parks three tasks, and NODE_WAITS_MAX is 1.5 times the usual operations_max.
+     */
     if (!node->tokens ||
-        pool_init(&node->tasks, sizeof(struct node_task), config->operations_max * 2) !=
-            STATUS_OK ||
+        pool_init(&node->tasks, sizeof(struct node_task),
+                  node_tasks_max(node) + config->operations_max * 9 / 2) != STATUS_OK ||
         heap_init(&node->timers, node->tasks.capacity + config->links_max + 2 * SUBSYSTEM_COUNT) !=
             STATUS_OK ||
         !node_subsystems_open(node, subsystems) || !rooms_protocol(node)) {

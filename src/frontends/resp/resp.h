@@ -102,6 +102,7 @@ struct resp_peer {
     _Atomic unsigned *notify;    /* NOTIFY_*: the enabled keyspace notifications */
     _Atomic unsigned own_notify; /* holds them unless they are shared */
     struct resp_stats stats;
+    uint32_t wait_count;     /* blocking commands in progress */
     struct list moves;       /* the blocked moves that have been woken (resp_wait.c) */
     struct address fallback; /* another peer that CLUSTER has last listed; family 0: none */
     bool was_isolated;       /* a command has failed while resp_is_isolated was true */

@@ -24,7 +24,7 @@ void resp_program_close(struct resp *resp)
         return;
     if (resp->track)
         resp_track_end(resp, SLICE_NONE);
-    resp_wait_close(&resp->program->wait);
+    resp_wait_close(resp, &resp->program->wait);
     buffer_close(&resp->program->cursors);
     buffer_close(&resp->program->reply);
     buffer_close(&resp->program->counts);

@@ -76,7 +76,7 @@ void resp_trace_report(const struct resp_call *call, const struct program_record
 bool resp_wait_is_possible(const struct resp_call *call);
 /* Reads its timeout. False: call->fault. */
 bool resp_wait_open(struct resp_call *call, struct resp_wait *wait);
-void resp_wait_close(struct resp_wait *wait);
+void resp_wait_close(struct resp *resp, struct resp_wait *wait);
 /* Returns the flags of the head of its next attempt. */
 uint8_t resp_wait_flags(const struct resp_call *call, struct resp_wait *wait);
 /* Takes the records of an attempt, which has either the `reply` or a PROGRAM_DEFERRED. DONE: it has

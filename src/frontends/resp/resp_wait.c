@@ -9,6 +9,10 @@
 #include "resp_program.h"
 
 #define WAIT_MS 2000u /* then the owners are asked again, because one may have died */
+/* Each renewal costs a pass over its queue, so many clients of a peer renew less often. */
+#define WAITS_PER_PERIOD 500u
+#define PERIODS_MAX 8u
+#define WATCHED_KEYS_MAX 64u /* the other keys of a wait are checked only at a renewal */
 
 static uint64_t wait_hash(struct slice key)
 {
@@ -80,6 +84,7 @@ bool resp_wait_open(struct resp_call *call, struct resp_wait *wait)
         TXN_PARTS_MAX)
         return edge_refuse(call->fault, PROBLEM_TOO_LARGE,
                            "a command may wait for at most 10,000 keys");
+    resp_peer(call->conn->edge)->wait_count++;
     wait->until = us == 0 ? INSTANT_NEVER : instant_add(call->conn->now, us);
     wait->group = streams.group.data ? wait_hash(streams.group) | UINT64_C(1) << 63 : 0;
     wait->ticket.number = flags & CMD_BLOCKS || wait->group ? TICKET_NEW : 0;
@@ -95,8 +100,9 @@ bool resp_wait_open(struct resp_call *call, struct resp_wait *wait)
     return true;
 }
 
-void resp_wait_close(struct resp_wait *wait)
+void resp_wait_close(struct resp *resp, struct resp_wait *wait)
 {
+    resp_peer(resp->base.edge)->wait_count -= wait->until != 0;
     list_remove(&wait->in_moves);
     buffer_close(&wait->keys);
     buffer_close(&wait->contested);
@@ -237,8 +243,20 @@ static bool wait_put_part(struct resp_call *call, const struct resp_wait *wait,
                                               writer_done(&steps), SLICE_NONE});
 }
 
+/* Returns the time after which a wait is renewed. */
+static uint32_t wait_period_ms(const struct resp_call *call, const struct resp_wait *wait)
+{
+    uint32_t periods = resp_peer(call->conn->edge)->wait_count / WAITS_PER_PERIOD + 1, keys = 0;
+    struct reader in = reader_over(buffer_slice(&wait->keys));
+
+    while (program_take(&in, &(struct program_record){0}))
+        keys++;
+    return WAIT_MS * (keys > WATCHED_KEYS_MAX ? 1 : periods < PERIODS_MAX ? periods : PERIODS_MAX);
+}
+
 enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_wait *wait)
 {
+    uint32_t period_ms = wait_period_ms(call, wait);
     uint64_t left = wait->until > call->conn->now ? wait->until - call->conn->now : 0;
     struct slice contested = buffer_slice(&wait->contested);
     struct reader in = reader_over(buffer_slice(&wait->keys));
@@ -248,7 +266,7 @@ enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_wait *wait)
 
     list_remove(&wait->in_moves);
     call->slot->is_patient |= own.flags == 0;
-    own.flags |= left >= INSTANT_MS(WAIT_MS) ? TICKET_RENEWS : 0;
+    own.flags |= left >= INSTANT_MS(period_ms) ? TICKET_RENEWS : 0;
     resp_steps_clear(&call->slot->base.text);
     is_good = contested.size == 0 || wait_put_part(call, wait, own, contested, UINT64_MAX);
     while (is_good && wait->ticket.flags != TICKET_DEFERS && program_take(&in, &key))
@@ -258,8 +276,9 @@ enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_wait *wait)
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     resp_txn_ask(call, buffer_slice(&call->slot->base.text));
     call->op->kv.txn.will_take = own.number != 0;
-    call->op->wait_ms = left < INSTANT_MS(WAIT_MS) ? (uint32_t)(left / INSTANT_MS(1)) + 1 : WAIT_MS;
-    call->op->timeout_ms = 3 * WAIT_MS;
+    call->op->wait_ms =
+        left < INSTANT_MS(period_ms) ? (uint32_t)(left / INSTANT_MS(1)) + 1 : period_ms;
+    call->op->timeout_ms = 3 * period_ms;
     return RESP_OP;
 }
 

@@ -213,7 +213,7 @@ static struct node_watch *watch_next(struct node *node)
     if (watches->open_reads > node->config.operations_max / 4)
         return NULL;
     if (watches->batch_size == BATCH_WATCHERS &&
-        node->now > watches->batch_at + (instant)pool_used(&node->tasks) * BATCH_TASK_US)
+        node->now > watches->batch_at + (instant)node_tasks_active(node) * BATCH_TASK_US)
         watches->batch_size = 0;
     if (watches->batch_size < BATCH_WATCHERS && (link = list_pop_front(&watches->paced))) {
         watches->batch_size++;

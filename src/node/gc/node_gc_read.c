@@ -278,7 +278,7 @@ static void gc_row_read(struct node *node, struct gc_round *round, const struct 
     /* A log deletes all expired keys in this way, many with one commit. */
     is_logged = node_space_is_together(node, op.ns);
     round->young += is_logged;
-    if ((is_logged ? pool_used(&node->tasks) >= node->tasks.capacity / 8 && round->helped > 0
+    if ((is_logged ? node_tasks_active(node) >= node_tasks_max(node) / 8 && round->helped > 0
                    : round->helped >= GC_HELPS_MAX) ||
         !(task = node_own_task(node, &op, node->now + GC_HELP_US)))
         return; /* in a later round */
@@ -323,7 +323,7 @@ static void gc_expire_parts(struct node *node, struct gc_round *round, const str
     edit_put(&steps, &(struct edit_step){.kind = EDIT_EXPIRE});
     op.kv.body = writer_done(&steps);
     round->young++;
-    if (pool_used(&node->tasks) < node->tasks.capacity / 8 || round->helped == 0)
+    if (node_tasks_active(node) < node_tasks_max(node) / 8 || round->helped == 0)
         task = node_own_task(node, &op, node->now + GC_HELP_US);
     if (!task) {
         node_gc_due_by(node, bytes_load_u64(row->key.data), node->wall_ms);

@@ -89,7 +89,7 @@ static bool gc_was_much_due(struct node *node)
  * long, so their number alone does not show that there is work. */
 bool node_gc_is_pressed(struct node *node)
 {
-    return node->sync && pool_used(&node->tasks) <= node->tasks.capacity / 8 &&
+    return node->sync && node_tasks_active(node) <= node_tasks_max(node) / 8 &&
            (node->state.gc->is_rich ||
             (sync_dead_total(node->sync) > GC_MANY &&
              (node->history.on_count == 0 || node->state.gc->has_work)) ||

@@ -87,7 +87,7 @@ static bool give_next(struct node *node, struct hint_owner *owner, struct hint *
 /* Gives an owner the next page, if it is there and the last one is done. */
 void node_hint_give(struct node *node, struct hint_owner *owner)
 {
-    bool is_busy = pool_used(&node->tasks) > node->tasks.capacity / 8;
+    bool is_busy = node_tasks_active(node) > node_tasks_max(node) / 8;
     unsigned page = is_busy ? GIVE_BUSY : GIVE_PAGE;
     bool is_next = owner->sending_count == 0;
     struct hint *hint;

@@ -72,7 +72,7 @@ bool node_retry(struct node *node, struct node_task *task, const struct node_out
         pause = PAUSE_MIN_US;
     if ((outcome->status != STATUS_UNREACHABLE && outcome->status != STATUS_DEADLINE) ||
         outcome->is_final || node->now + 2 * pause >= task->deadline || !retry_is_safe(task) ||
-        pool_used(&node->tasks) > node->tasks.capacity / 4 * 3 ||
+        node_tasks_active(node) > node_tasks_max(node) / 4 * 3 ||
         !(node_space_is_strong(node, task->op.ns, task->op.key) ||
           retry_has_new_route(node, task)) ||
         !retry_may_help(node, task))

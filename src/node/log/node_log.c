@@ -34,7 +34,7 @@ enum status node_log_admit(struct node *node, struct node_log *log, struct node_
     struct quorum_owner owners[SET_MAX];
     struct quorum_request request;
 
-    if (pool_used(&node->tasks) > node->tasks.capacity / 8 * 7)
+    if (node_tasks_active(node) > node_tasks_max(node) / 8 * 7)
         return STATUS_OVERLOAD; /* the log needs tasks to finish the others */
     if (node->now < log->paused_until && log->paused_layout == place_layout(node->place) &&
         !op_is_update(&task->op, UPDATE_BARRIER))

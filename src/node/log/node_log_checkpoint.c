@@ -83,7 +83,7 @@ bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row
                               .before = blob_slice(row->value),
                               .writer = has_run ? 0 : row->last.writer};
 
-    if (!is_replaced && pool_used(&node->tasks) >= node->tasks.capacity / 16 * 15)
+    if (!is_replaced && node_tasks_active(node) >= node_tasks_max(node) / 16 * 15)
         return false;
     if (has_run)
         node_log_run_put(node, log, row);

@@ -98,5 +98,5 @@ void node_log_count_key(struct node_log *log, bool had, bool has)
 
 uint32_t node_log_window(const struct node *node)
 {
-    return node->tasks.capacity / 16 + 1;
+    return node_tasks_max(node) / 16 + 1;
 }

@@ -117,8 +117,11 @@ bool node_participant_waits(struct node *node, struct node_task *task,
         message.is_then)
         return false;
     in = reader_over(message.then);
-    if (task->coord.parked_until == 0)
+    if (task->coord.parked_until == 0) {
         task->coord.parked_until = node->now + INSTANT_MS(message.wall_ms);
+        node_task_park(node, task);
+        node_task_park(node, node_strong_round(node, task));
+    }
     return edit_take(&in).number == (int64_t)(revision > 1 ? revision : 0) &&
            node->now < task->coord.parked_until;
 }

@@ -158,6 +158,15 @@ static void queue_confirm(struct task_round *round, const struct task_wait *read
     }
 }
 
+static void queue_note_due(struct task_round *round, const struct node_task *task)
+{
+    const struct task_wait *wait = &task->coord.wait;
+
+    if (!wait->is_released)
+        round->queue_due = instant_min(instant_min(round->queue_due, task->coord.parked_until),
+                                       wait->check_at ? wait->check_at : INSTANT_NEVER);
+}
+
 /* Releases the waiters whose time is up, or that may now try to consume. */
 static void queue_advance(struct node *node, struct node_task *round,
                           const struct crdt_object *object)
@@ -169,12 +178,18 @@ static void queue_advance(struct node *node, struct node_task *round,
     uint32_t allowed = queue_allowance(node, &round->round, is_empty);
     uint32_t groups[GROUP_SLOTS] = {0};
 
+    if (is_empty && round->round.is_queue_quiet && node->now < round->round.queue_due)
+        return;
+    round->round.is_queue_quiet = is_empty;
+    round->round.queue_due = INSTANT_NEVER;
     list_each_safe (struct node_task, task, &round->round.queue, in_load) {
         struct task_wait *wait = &task->coord.wait;
         bool is_next;
 
         if (wait->group != 0) {
             queue_advance_group(node, round, task, queue_revision(object), groups);
+            queue_note_due(&round->round, task);
+            round->round.is_queue_quiet = false;
             continue;
         }
         is_first &= wait->ticket <= expected;
@@ -199,6 +214,7 @@ static void queue_advance(struct node *node, struct node_task *round,
             wait->outcome = is_empty || wait->outcome == WAIT_WOKEN ? WAIT_WOKEN : WAIT_QUEUED;
             is_first = false;
         }
+        queue_note_due(&round->round, task);
     }
 }
 
@@ -247,6 +263,8 @@ static void queue_admit(struct node *node, struct node_task *round, struct node_
     uint64_t *last = &round->round.last_ticket;
 
     node_strong_pin(node, round);
+    node_task_park(node, task);
+    node_task_park(node, round);
     task->coord.parked_until = node->now + INSTANT_MS(message->wall_ms);
     task->coord.wait = (struct task_wait){.ticket = own.number,
                                           .name = message->name,
@@ -289,6 +307,12 @@ bool node_queue_holds(struct node *node, struct node_task *round, struct node_ta
         before = before->prev;
     list_remove(&task->in_load);
     list_push_front(before, &task->in_load);
+    queue_note_due(&round->round, task);
+    round->round.is_queue_quiet &= queue_is_empty_key(node, object) &&
+                                   task->coord.wait.group == 0 &&
+                                   !(task->coord.wait.flags & TICKET_DEFERS);
+    if (round->round.is_queue_quiet)
+        task->coord.wait.outcome = WAIT_WOKEN; /* as queue_advance would */
     queue_advance(node, round, object);
     return true;
 }
@@ -372,12 +396,7 @@ instant node_queue_deadline(const struct node *node, const struct node_task *rou
     for (unsigned i = 0; i < ROUND_RENEWALS; i++)
         if (round->round.renewals[i].until > node->now)
             first = instant_min(first, round->round.renewals[i].until);
-    list_each (const struct node_task, task, &round->round.queue, in_load) {
-        first = instant_min(first, task->coord.parked_until);
-        if (task->coord.wait.check_at != 0)
-            first = instant_min(first, task->coord.wait.check_at);
-    }
-    return first;
+    return list_is_empty(&round->round.queue) ? first : instant_min(first, round->round.queue_due);
 }
 
 void node_queue_poll(struct node_task *round)

@@ -154,7 +154,7 @@ static bool program_fetch(struct node *node, struct node_program *program,
     }
     while (!program->is_finished && (chunks->size > 0 || !list_is_empty(&program->wanted)) &&
            program->in_flight <
-               (pool_used(&node->tasks) < node->tasks.capacity / 2 ? PROGRAM_REQUESTS_MAX : 1)) {
+               (node_tasks_active(node) < node_tasks_max(node) / 2 ? PROGRAM_REQUESTS_MAX : 1)) {
         struct program_request request = {.kind = REQUEST_LOAD};
 
         if (chunks->size > 0)

@@ -160,7 +160,7 @@ static void lane_read(struct node *node, struct sql_run *run, struct sql_lane *l
         op.scan = (struct op_scan){
             .after = blob_slice(lane->after), .partition = lane->next, .is_onward = lane->span > 1};
     }
-    if (pool_used(&node->tasks) < node->tasks.capacity / 2)
+    if (node_tasks_active(node) < node_tasks_max(node) / 2)
         child = node_own_task(node, &op, node->now);
     if (!child) {
         gathering->resume_at = node->now + RETRY_US;

@@ -213,7 +213,7 @@ void node_drop_step(struct node *node)
     uint32_t left = node->writes.capacity / 4 + 1;
 
     if (handoffs->drop_open > 0 || handoffs->drop_reads > 0 || node->is_read_only ||
-        pool_used(&node->tasks) > node->tasks.capacity / 4)
+        node_tasks_active(node) > node_tasks_max(node) / 4)
         return;
     left = left < HANDOFF_PAGE_ROWS ? left : HANDOFF_PAGE_ROWS;
     for (unsigned i = 0;

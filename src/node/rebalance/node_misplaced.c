@@ -189,7 +189,7 @@ static bool misplaced_move(struct node *node, struct slice row_key, struct slice
         node->state.misplaced->is_failed = true;
         return true;
     }
-    return (open < CARRIES_MAX || open < node->tasks.capacity / MOVING_SHARE) &&
+    return (open < CARRIES_MAX || open < node_tasks_max(node) / MOVING_SHARE) &&
            node_misplaced_carry(node, row_key, object, 0);
 }
 
@@ -231,7 +231,7 @@ static bool misplaced_row(struct node *node, const struct store_row *row)
 static bool misplaced_may_work(struct node *node)
 {
     return node->phase == NODE_OPEN && node->state.misplaced->open == 0 && !node->is_read_only &&
-           node_space_move_awaits(node) == 0 && pool_used(&node->tasks) <= node->tasks.capacity / 4;
+           node_space_move_awaits(node) == 0 && node_tasks_active(node) <= node_tasks_max(node) / 4;
 }
 
 static void misplaced_walked(struct node *node, enum status status)

@@ -35,7 +35,7 @@ static uint64_t scrub_delay(struct node *node)
 
     if (delay < SCRUB_MIN_US)
         delay = SCRUB_MIN_US;
-    if (delay < SCRUB_BUSY_US && pool_used(&node->tasks) > node->tasks.capacity / 8)
+    if (delay < SCRUB_BUSY_US && node_tasks_active(node) > node_tasks_max(node) / 8)
         delay = SCRUB_BUSY_US;
     return delay < SCRUB_MAX_US ? delay : SCRUB_MAX_US;
 }

@@ -707,6 +707,11 @@ void node_place_differs(struct node *node, uint64_t id8);
 void node_task_number(struct node *node, struct node_task *task);
 /* A piece of work; NULL: no room for one more. */
 struct node_task *node_task_new(struct node *node, enum node_task_kind kind);
+/* Marks a task that only waits for a key to change. It no longer counts as load. */
+void node_task_park(struct node *node, struct node_task *task);
+/* These return the number of the other tasks, and their limit. */
+uint32_t node_tasks_active(const struct node *node);
+uint32_t node_tasks_max(const struct node *node);
 /* A task with its own copy of an operation. NULL: the pool is full, or there is no memory. */
 struct node_task *node_task_for(struct node *node, enum node_task_kind kind, const struct op *op);
 /* An operation that this peer asks for as a client would, ready to begin; NULL: the same. */

@@ -21,6 +21,7 @@ struct node_io {
     struct map read_by_key; /* the reads of single rows */
     uint64_t write_ticket, read_ticket;
     uint64_t busy_us; /* node_busy_us */
+    uint32_t parked;  /* tasks */
     struct node_journal journal;
     bool is_reopening;
     struct node_damage damage;

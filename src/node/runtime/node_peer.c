@@ -245,7 +245,7 @@ bool node_peer_is_draining(struct node *node, uint64_t id8)
 uint32_t node_load(struct node *node)
 {
     /* Who is draining tells that it is busy: others choose somebody else. */
-    return balance_load_pack(node->is_draining ? UINT16_MAX : pool_used(&node->tasks), 0);
+    return balance_load_pack(node->is_draining ? UINT16_MAX : node_tasks_active(node), 0);
 }
 
 void node_peer_remove(struct node *node, struct node_peer *peer)

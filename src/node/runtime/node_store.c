@@ -394,7 +394,7 @@ void node_store_opened(struct node *node)
 static bool io_open(struct node *node)
 {
     struct node_io *io = node->state.io;
-    uint32_t capacity = node->tasks.capacity;
+    uint32_t capacity = node_tasks_max(node);
 
     node->ports.entropy.fill(node->ports.entropy.context, io->map_seed, HASH_SEED_SIZE);
     node_map_init(node, &io->read_by_key, capacity);

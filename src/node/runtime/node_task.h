@@ -199,6 +199,8 @@ struct task_round {
         instant until;         /* for which it keeps its position */
     } renewals[ROUND_RENEWALS];
     uint64_t last_ticket;   /* the highest that the queue has seen */
+    instant queue_due;      /* no waiter times out or is checked before this */
+    bool is_queue_quiet;    /* the key was empty, and its waiters only need a value or a timeout */
     uint8_t misses;         /* consecutive reservations that have expired */
     struct dot lock_holder; /* the name of the transaction that holds the lock */
     instant blocked_since;
@@ -323,6 +325,7 @@ struct node_task {
     instant started, deadline;
     uint8_t pauses;       /* because layouts differed */
     uint8_t locates;      /* STEP_LOCATE: the state of its lookup */
+    bool is_parked;       /* see node_task_park */
     bool may_use_reserve; /* replicas store what it writes although their disks are nearly full */
     uint64_t dated;       /* TASK_ROUND, TASK_PUT: as in PUT_OBJ */
     struct past *past;    /* owned; NULL unless it reads the past */

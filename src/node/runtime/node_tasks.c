@@ -14,9 +14,28 @@ void node_task_number(struct node *node, struct node_task *task)
     task->id = ++node->serial * node->tasks.capacity + pool_index(&node->tasks, task);
 }
 
+uint32_t node_tasks_active(const struct node *node)
+{
+    return pool_used(&node->tasks) - node->state.io->parked;
+}
+
+uint32_t node_tasks_max(const struct node *node)
+{
+    return 2 * node->config.operations_max;
+}
+
+void node_task_park(struct node *node, struct node_task *task)
+{
+    if (task->is_parked || node->state.io->parked == node->tasks.capacity - node_tasks_max(node))
+        return;
+    task->is_parked = true;
+    node->state.io->parked++;
+}
+
 struct node_task *node_task_new(struct node *node, enum node_task_kind kind)
 {
-    struct node_task *task = pool_take(&node->tasks);
+    struct node_task *task =
+        node_tasks_active(node) < node_tasks_max(node) ? pool_take(&node->tasks) : NULL;
 
     if (!task)
         return NULL;
@@ -133,6 +152,7 @@ void node_task_end(struct node *node, struct node_task *task)
         node->state.io->busy_us += instant_min(node->now - task->started, counted_max);
     if (node_task_runs(task))
         task_leaves(node, task);
+    node->state.io->parked -= task->is_parked;
     heap_remove(&node->timers, &task->timer.in_timers);
     list_remove(&task->in_load);
     list_remove(&task->in_named);

@@ -104,7 +104,7 @@ static uint64_t walk_pause(const struct node *node, instant began, const struct 
     const uint64_t pause_per_read_time = 3, us_per_byte_max = 2;
     uint64_t bytes = 0;
 
-    if (pool_used(&node->tasks) == 0)
+    if (node_tasks_active(node) == 0)
         return 0;
     for (uint32_t i = 0; i < page->loaded.count; i++)
         bytes += page->loaded.rows[i].key.size + page->loaded.rows[i].value.size;

@@ -70,6 +70,7 @@ static void txn_wait(struct node *node, struct node_txn *txn)
     struct txn_ticket own = txn_ticket_find(txn->keys[0].part.then);
 
     txn_start(node, txn, false);
+    node_task_park(node, txn->client);
     if (txn->client->op.kv.txn.will_take && own.flags & TICKET_LEAVES) {
         txn->next = txn->count;
         node_txn_withdraw(node, txn, NULL, own);

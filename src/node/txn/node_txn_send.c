@@ -24,14 +24,14 @@ void node_txn_adjust_window(struct node *node, struct node_txn *txn, uint64_t la
 
 bool node_txn_can_send(const struct node *node, const struct node_txn *txn)
 {
-    bool is_idle = pool_used(&node->tasks) < node->tasks.capacity / 8;
+    bool is_idle = node_tasks_active(node) < node_tasks_max(node) / 8;
     uint32_t most = is_idle ? IN_FLIGHT_IDLE : IN_FLIGHT_MAX;
     bool is_record = txn->phase == PHASE_COMMIT || txn->phase == PHASE_RECOVER;
 
     if (txn->is_delete)
         most = IN_FLIGHT_MIN + txn->credit;
     /* A transaction that finds no free task after its commit cannot report its outcome. */
-    if (txn->phase != PHASE_WAIT && pool_used(&node->tasks) >= node->tasks.capacity / 4 * 3)
+    if (txn->phase != PHASE_WAIT && node_tasks_active(node) >= node_tasks_max(node) / 4 * 3)
         most = 1;
     if (txn->phase == PHASE_HOLD || txn->phase == PHASE_QUEUED ||
         (txn->phase == PHASE_READ && txn->status != STATUS_OK) ||
@@ -81,6 +81,10 @@ static instant txn_deadline(struct node *node, const struct node_txn *txn, size_
 {
     if (txn->client && (txn->phase == PHASE_LOCK || txn->phase == PHASE_BACK_OFF))
         return txn->client->deadline;
+    /* An owner gets half of the time, which must be enough for the whole wait. */
+    if (txn->client && txn->phase == PHASE_WAIT &&
+        INSTANT_MS(txn->client->op.wait_ms) > BACKGROUND_US / 2)
+        return node->now + 2 * INSTANT_MS(txn->client->op.wait_ms) + BACKGROUND_US;
     return node->now + BACKGROUND_US + node_txn_slack(node) +
            2 * node_transfer_us(txn->phase == PHASE_RECOVER ? VALUE_SIZE_MAX : size);
 }
@@ -109,6 +113,8 @@ static bool txn_send(struct node *node, struct node_txn *txn, uint32_t position,
     if (!child)
         return false;
     node_task_child(child, node_txn_responded, txn->number, position);
+    if (message->step == TXN_WAIT)
+        node_task_park(node, child);
     child->retry.is_enabled = true;
     txn->keys[position].is_applied = message->step == TXN_APPLY;
     txn->in_flight++;

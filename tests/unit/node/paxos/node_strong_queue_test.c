@@ -19,6 +19,7 @@ static unsigned run_txn(struct net *net, const char *keys, struct slice steps, u
                     .kv.returns_value = true,
                     .kv.txn.will_take = wait_ms > 0,
                     .wait_ms = wait_ms,
+                    .timeout_ms = 3 * wait_ms,
                     .ns = slice_text(LOCKS)};
     uint64_t before = net->peers[0].replies;
 
@@ -49,7 +50,7 @@ static unsigned wait_for(struct net *net, const char *keys, uint64_t number, uin
 
     edit_put(&out, &(struct edit_step){.kind = EDIT_IF_REVISION});
     txn_ticket_put(&out, (struct txn_ticket){number, flags});
-    return run_txn(net, keys, writer_done(&out), 2000);
+    return run_txn(net, keys, writer_done(&out), 8000);
 }
 
 static unsigned leave(struct net *net, const char *keys, uint64_t number)
@@ -160,4 +161,18 @@ TEST(test_a_change_wakes_the_first_consumer_of_each_group)
         assert_int_equal(net->peers[0].replies - before, returns ? 0 : 2);
         net_delete(net);
     }
+}
+
+TEST(test_blocked_clients_leave_the_tasks_to_other_requests)
+{
+    struct net *net = strong_net(3);
+    struct node *node = net->peers[0].node;
+    uint32_t count = net_operations_max * 3 / 2;
+
+    for (uint32_t i = 0; i < count; i++)
+        assert_int_equal(wait_for(net, i % 2 ? "a" : "b", i + 1, 0), 0);
+    assert_true(pool_used(&node->tasks) > node_tasks_max(node));
+    assert_in_range(node_tasks_active(node), 0, 4);
+    assert_int_equal(fill(net, "c"), 0);
+    net_delete(net);
 }

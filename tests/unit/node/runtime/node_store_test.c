@@ -16,7 +16,7 @@ TEST(test_D9_reads_of_a_slow_disk_leave_room_for_a_reopening)
         (void)snprintf(key, sizeof(key), "k%u", i);
         op.key = slice_text(key);
         (void)net_ask(net, 0, &op);
-        if (pool_used(&node->tasks) < node->tasks.capacity)
+        if (node_tasks_active(node) < node_tasks_max(node))
             continue;
         net->now += INSTANT_S(3); /* the clients have given up, the disk has not answered */
         net_step(net, &net->peers[0], &timer);
