@@ -24,10 +24,10 @@ struct export {
     const char *directory;   /* of the spool */
     json_t *fields;          /* maps each field name to its number, in order of appearance */
     bool has[BUILTIN_COUNT]; /* some row needs this column */
-    struct slice cells[EXPORT_FIELDS_MAX]; /* the fields of the current document, by number */
-    struct buffer key, value, meta, space; /* for decoding */
-    char expires[CLI_TIME_SIZE];           /* of the current row */
-    bool has_siblings;                     /* likewise */
+    struct slice cells[EXPORT_FIELDS_MAX];  /* the fields of the current document, by number */
+    struct buffer key, value, meta, space;  /* for decoding */
+    char expires[CLI_TIME_SIZE];            /* of the current row */
+    bool has_siblings, has_expiring_fields; /* likewise */
     unsigned long rows, skipped, conflicts;
     unsigned long irregular; /* objects that are exported as text */
 };
@@ -48,12 +48,14 @@ static bool export_attributes(struct export *export, struct jsonscan *row,
     if (jsonscan_next(row))
         meta = cli_query_bytes(row->value, &export->meta);
     snprintf(usual, sizeof(usual), "{\"Content-Type\":\"%s\"}", cli_record_type(record));
-    export->has_siblings = false;
+    export->has_siblings = export->has_expiring_fields = false;
     for (bool is_open = jsonscan_open(&scan, meta, '{'); is_open && jsonscan_next(&scan);) {
         if (slice_equal(scan.name, slice_text("\"type\"")))
             record->type = slice_of(scan.value.data + 1, scan.value.size - 2);
         else if (slice_equal(scan.name, slice_text("\"siblings\"")))
             export->has_siblings = true;
+        else if (slice_equal(scan.name, slice_text("\"expiring_fields\"")))
+            export->has_expiring_fields = true;
         else if (!slice_equal(scan.value, slice_text(usual)))
             record->headers = scan.value;
     }
@@ -320,7 +322,7 @@ static int export_take(void *context, struct slice row, bool is_header)
         reason = "a stored header is repeated or is not UTF-8";
     else if (!record.value.data)
         reason = "tables, locks, and files or Redis collections above 1 MiB cannot be exported";
-    else if (slice_equal(record.type, slice_text("hash")))
+    else if (export->has_expiring_fields)
         reason = cli_hash_read_expiry(export->cli, export->share, &record, &export->field_expires);
     if (reason) {
         export->skipped++;

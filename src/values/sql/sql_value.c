@@ -181,6 +181,8 @@ bool sql_json_meta(struct buffer *out, const struct crdt_value *value, bool has_
     }
     return is_ok && buffer_append(out, "}", 1) &&
            (!type || meta_put(out, "type", SLICE_NONE, slice_text(type))) &&
+           (value->kind != CRDT_REDIS || redis_next_expiry(value->body) == 0 ||
+            buffer_append(out, ",\"expiring_fields\":true", 23)) &&
            (!has_siblings || buffer_append(out, ",\"siblings\":true", 16)) &&
            buffer_append(out, "}", 1);
 }
