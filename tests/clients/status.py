@@ -53,6 +53,14 @@ def test_a_full_quota(peer):
                 "PATCH", "/v1/namespaces/small", {"quota_bytes": 10**6})
 
 
+def test_a_history_at_its_size_limit(peer):
+    peer.api("PUT", "/v1/namespaces/busy", {"history": "1d", "history_bytes": 100000})
+    for number in range(300):
+        peer.api("PUT", "/v1/kv/busy/key", str(number) * 500)
+    peer.expect("history-short", "reaches back 0 minutes instead of 1d",
+                "PATCH", "/v1/namespaces/busy", {"history_bytes": 10**9})
+
+
 def test_a_scheduled_job_without_a_runner(peer):
     peer.api("PUT", "/v1/namespaces/jobs", {"conflict": "strong"})
     peer.api("PUT", "/v1/kv/jobs/.cron/report", {"next": 1700000000})

@@ -238,11 +238,10 @@ int cli_app_list(struct cli *cli)
 
 int cli_app_show(struct cli *cli)
 {
-    static const struct cli_column spaces[] = {{"NAMESPACE", "namespace", false},
-                                               {"KEYS", "keys", true},
-                                               {"BYTES", "bytes", true},
-                                               {"QUOTA", "quota_bytes", true},
-                                               {"HISTORY", "history", false}};
+    static const struct cli_column spaces[] = {
+        {"NAMESPACE", "namespace", false}, {"KEYS", "keys", true},
+        {"BYTES", "bytes", true},          {"QUOTA", "quota_bytes", true},
+        {"HISTORY", "history", false},     {"SINCE", "history_since", false}};
     static const struct cli_column tokens[] = {
         {"TOKEN", "id", false}, {"NAME", "name", false}, {"CREATED", "created", false}};
     json_auto_t *app = NULL, *rows = NULL;

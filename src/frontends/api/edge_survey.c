@@ -96,6 +96,24 @@ static bool survey_listed(struct flow *flow, const struct result *result)
     return survey_list(check, SLICE_NONE);
 }
 
+/* Warns if the size limit of a history has cut it to less than its retention period. */
+static void survey_history(struct edge_survey *check, const struct result_space *space)
+{
+    uint64_t reach_ms =
+        check->edge->wall_ms > space->since_ms ? check->edge->wall_ms - space->since_ms : 0;
+    char text[EDGE_NUMBER_TEXT];
+
+    if (space->history_bytes == 0 || space->history_ms >= HISTORY_FOREVER_MS ||
+        space->history_used < space->history_bytes / 4 * 3 || reach_ms >= space->history_ms / 8 * 7)
+        return;
+    edge_warnings_add(
+        check->warnings, "history-short", "raise its `history_bytes`, or shorten its `history`",
+        "the history of the namespace %.*s is at its size limit, and reaches back "
+        "%llu minutes instead of %s",
+        (int)space->name.size, (const char *)space->name.data, (unsigned long long)reach_ms / 60000,
+        edge_history_text(text, space->history_ms));
+}
+
 static bool survey_namespaces(struct flow *flow, const struct result *result)
 {
     struct edge_survey *check = (struct edge_survey *)flow;
@@ -111,6 +129,7 @@ static bool survey_namespaces(struct flow *flow, const struct result *result)
                               "delete keys, shorten its `history`, or raise its `quota_bytes`",
                               "the namespace %.*s has used 95 %% or more of its quota",
                               (int)space->name.size, (const char *)space->name.data);
+        survey_history(check, space);
     }
     return survey_list(check, SLICE_NONE);
 }
