@@ -92,23 +92,31 @@ static enum status owner_ask(void *target, const struct value_query *query, stru
     return STATUS_OK;
 }
 
-/* Runs a program as the sequencer would. */
+/* Runs a program as the sequencer would, for a few time slices. */
 static enum status owner_run(struct slice program, struct buffer *reply)
 {
+    struct value_suspension suspension = {0};
     const struct value_keys keys = {.ns = slice_text("default"),
                                     .apply = owner_apply,
                                     .expect = owner_expect,
                                     .mark = owner_mark,
                                     .undo = owner_undo,
                                     .ask = owner_ask,
-                                    .context = &object};
+                                    .suspension = &suspension,
+                                    .context = &object,
+                                    .is_direct = true};
     struct value_call call = shared;
     struct program_record record;
-    enum status status;
+    enum status status = STATUS_INCOMPLETE;
     struct reader in;
 
     call.steps = owner_copy(program);
-    status = redis_value_type.run(&call, &keys, reply);
+    for (unsigned slices = 0; status == STATUS_INCOMPLETE && slices < 5; slices++) {
+        suspension.work = 0;
+        status = redis_value_type.run(&call, &keys, reply);
+    }
+    redis_value_type.abandon(&suspension);
+    status = status == STATUS_INCOMPLETE ? STATUS_UNSUPPORTED : status;
     for (in = reader_over(buffer_slice(reply)); status == STATUS_OK && program_take(&in, &record);)
         ensure(record.kind != PROGRAM_REPLY || fuzz_count_replies(record.text) == 1);
     ensure(!in.is_bad);
