@@ -353,7 +353,7 @@ struct op_list {
      * tombstone has not reached a quorum. */
     bool with_unsettled;
 };
-#define LIST_SNAPSHOT_MAX 100000u
+#define LIST_SNAPSHOT_MAX 1000000u
 
 struct op_watch {
     struct slice prefix;

@@ -296,7 +296,7 @@ RESP_BUILD(resp_keys_build)
 static enum resp_verdict scan_too_many(struct resp_call *call)
 {
     return resp_fault(call, PROBLEM_TOO_LARGE,
-                      "KEYS would examine more than 100000 keys: use SCAN, or a pattern with a "
+                      "KEYS would examine more than 1000000 keys: use SCAN, or a pattern with a "
                       "longer prefix");
 }
 

@@ -204,7 +204,7 @@ static bool list_all(struct redis_run *run, struct listing *list, const char **e
         list->query.after = list->until;
     } while (list->until.size > 0 && examined < LIST_SNAPSHOT_MAX);
     if (list->until.size > 0)
-        *error = "-ERR KEYS would examine more than 100000 keys: use SCAN, or a pattern with a "
+        *error = "-ERR KEYS would examine more than 1000000 keys: use SCAN, or a pattern with a "
                  "longer prefix\r\n";
     return true;
 }

@@ -108,8 +108,8 @@ TEST(test_keys_ends_at_its_bound)
     assert_true(redis_ask(&client, "KEYS *"));
     while (redis_reply(&client, &page))
         pages++;
-    assert_int_equal(pages, 100000); /* keys count, because a page may be short */
-    assert_non_null(strstr(client_take(&client), "more than 100000 keys"));
+    assert_int_equal(pages, 1000000); /* keys count, because a page may be short */
+    assert_non_null(strstr(client_take(&client), "more than 1000000 keys"));
     client_close(&client);
 }
 
