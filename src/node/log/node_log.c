@@ -17,6 +17,7 @@
 #define FULL_US INSTANT_S(1)
 #define CONFLICT_US INSTANT_S(2) /* for which a conflict lengthens the backoff */
 #define BACKOFF_DOUBLINGS 9u
+#define FIRST_OWNER_US 250u /* at which the backoff of the first owner starts */
 #define BACKOFF_MAX_US INSTANT_S(1)
 
 static node_task_done log_round_done;
@@ -102,11 +103,16 @@ static void log_clear(struct node *node, struct node_log *log, struct list *wait
     blob_drop(&log->next);
 }
 
-/* Two sequencers depose each other until one is left alone for long enough. A takeover needs
- * several rounds, so the backoff starts at the length of the round that has failed. */
+/* Two sequencers depose each other until one is left alone for long enough. That should be the
+ * first owner, to which new requests go. A takeover needs several rounds, so the backoff of the
+ * others starts at the length of the round that has failed. */
 static void log_back_off(struct node *node, struct node_log *log)
 {
-    uint64_t unit = instant_min(node->now - log->driven_at, BACKOFF_MAX_US) + INSTANT_MS(1);
+    struct place_owners owners =
+        place_owners(node->place, node_partition_of(node, log->ns, slice_text(LOG_ANY_KEY)));
+    uint64_t unit = place_owners_find(&owners, node->self) == 0
+                        ? FIRST_OWNER_US
+                        : instant_min(node->now - log->driven_at, BACKOFF_MAX_US) + INSTANT_MS(1);
 
     if (node->now >= log->resume_at + CONFLICT_US)
         log->conflicts = 0;
