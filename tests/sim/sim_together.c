@@ -86,6 +86,8 @@ static void together_check_row(struct sim *sim, struct sim_node *peer, const str
         crdt_object_decode(body, &object) != STATUS_OK)
         return; /* D13 has reported it */
     version = crdt_order_version(&object);
+    if (drop->hash == hash && drop->version == stored)
+        stored = 0; /* its deletion is on the way to the disk, and the next check applies */
     if (version < stored && !sim_rot_is_victim(sim, peer))
         sim_fail(sim, "L15: peer-%u replaces version %llx of %.*s by %llx", peer->index,
                  (unsigned long long)stored, (int)key.size, key.data, (unsigned long long)version);
