@@ -121,6 +121,15 @@ TEST(test_a_copy_keeps_the_expiry_of_hash_fields)
     expect("! sed s/2984-/soon/ carts.ndjson | g import - --ns csv2", "not a valid hash");
 }
 
+TEST(test_a_hash_whose_fields_have_all_expired_is_no_row)
+{
+    expect("g namespaces set brief conflict=strong\n"
+           "g curl -X POST /v1/redis/brief/a -d '{\"do\":[[\"HSET\",\"x\",1],"
+           "[\"HPEXPIRE\",1,\"FIELDS\",1,\"x\"]]}'\n"
+           "g sql \"SELECT 'rows: ' || count(*) FROM brief\"",
+           "rows: 0");
+}
+
 TEST(test_a_copy_keeps_expiry_and_headers)
 {
     expect(

@@ -315,6 +315,8 @@ static int export_take(void *context, struct slice row, bool is_header)
         return CLI_DONE;
     if (!export_decode(export, row, &record))
         return CLI_FAILURE;
+    if (export->has_expiring_fields && slice_equal(record.value, slice_text("{}")))
+        return CLI_DONE; /* a large hash whose fields have all expired */
     headers = record.headers.size > 0 ? cli_record_headers(&record) : json_null();
     free(export->field_expires);
     export->field_expires = NULL;

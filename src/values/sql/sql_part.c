@@ -373,6 +373,16 @@ static bool row_has_siblings(const struct crdt_object *object)
     return object->value_count > 1 && crdt_object_live_count(object) > 1;
 }
 
+/* Returns whether all fields of a hash have expired. Its row stays until the next sweep. */
+static bool document_has_expired(struct sql_extractor *x, const struct crdt_value *value)
+{
+    uint64_t expiry = value->kind == CRDT_REDIS ? redis_next_expiry(value->body) : 0;
+
+    return expiry != 0 && expiry <= x->source->wall_ms && !redis_has_chunks(value->body) &&
+           sql_json_redis(&x->json, value->body, x->source->wall_ms) &&
+           slice_equal(buffer_slice(&x->json.text), slice_text("{}"));
+}
+
 static void document_begin(struct sql_extractor *x, struct slice name)
 {
     struct crdt_object *object = &x->object;
@@ -390,7 +400,8 @@ static void document_begin(struct sql_extractor *x, struct slice name)
         crdt_order_open(object, &order);
     if (x->space->is_lww && object->value_count > 1)
         (void)!crdt_object_newest(object); /* if that fails, the siblings stay, as for a read */
-    if (!extractor_show(x) || !crdt_object_winner(object, &index))
+    if (!extractor_show(x) || !crdt_object_winner(object, &index) ||
+        document_has_expired(x, &object->values[index]))
         return;
     x->winner = object->values[index];
     x->has_siblings = row_has_siblings(object);
