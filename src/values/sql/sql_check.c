@@ -268,7 +268,7 @@ static const char *column_fault(const struct sql_column *column, bool is_checked
                "AS numeric to use its leading digits";
     if ((column->seen & SEEN_ESCAPED) && (column->uses & USE_ESCAPABLE))
         return "JSON with escapes such as K\\u00f6ln, which the pattern would miss; search the "
-               "strings from ->> or json_tree";
+               "values of json_tree";
     if ((column->uses & USE_OTHER_TIME) &&
         (strcasecmp(column->name, "modified") == 0 || strcasecmp(column->name, "expires") == 0))
         return "times such as '2026-01-31 08:00:00.000', which are compared as text; convert the "

@@ -115,8 +115,8 @@ static void decimal_refuse(sqlite3_context *context, sqlite3_value *name, struct
     char *message;
 
     message = sqlite3_mprintf("%.32s has the text '%.*s', which is not a plain number; begin WHERE "
-                              "with typeof(\"%.32w\") <> 'text' to skip such rows, or write "
-                              "\"%.32w\" || '' for the text",
+                              "with typeof(\"%.32w\") <> 'text' to skip such rows, or compare "
+                              "\"%.32w\" || '' with a quoted text",
                               column, quoted_size(text), text.data, column, column);
     if (message)
         sqlite3_result_error(context, message, -1);
