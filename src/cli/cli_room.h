@@ -461,6 +461,8 @@ int cli_route_options(const struct cli *cli, const char *host, json_t *route);
 /* cli_route_keep_lists adds the deny list of the `stored` route, which may be NULL, to that in
  * `options`. It prints an error if the options would drop a user or an allowed network. */
 int cli_route_keep_lists(const struct cli *cli, const json_t *stored, json_t *options);
+/* cli_route_adds_deny returns whether --deny adds to the stored list instead of replacing it. */
+bool cli_route_adds_deny(const struct cli *cli);
 /* cli_route_warn_https warns if the peer lacks a setting that --https needs for `host`. */
 void cli_route_warn_https(const struct cli *cli, const char *host);
 /* cli_route_user_add adds USER:PASSWORD to the object `users`, with the password as a hash. */

@@ -278,6 +278,13 @@ TEST(test_adding_a_route_again_keeps_its_options)
     expect("status k.test / --interface 127.0.0.3", "<200>");
 }
 
+TEST(test_a_deny_list_keeps_the_entries_of_a_concurrent_change)
+{
+    run("tool route add d.test web --deny 10.0.0.1");
+    expect("tool curl -X PATCH '/v1/routes/d.test?add_deny=true' -d '{\"deny\":[\"10.0.0.2\"]}'",
+           "\"deny\":[\"10.0.0.2\",\"10.0.0.1\"]");
+}
+
 TEST(test_all_paths_of_a_host_redirect_to_https)
 {
     run("tool route add p.test web --path /early && tool route add p.test web --https "

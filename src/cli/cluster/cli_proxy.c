@@ -332,6 +332,8 @@ int cli_route_add(struct cli *cli)
         code = cli_fail(CLI_USAGE, NULL, "host and service names must be valid UTF-8");
     if (code == CLI_DONE)
         code = cli_route_keep_lists(cli, stored, body);
+    if (code == CLI_DONE && cli_route_adds_deny(cli)) /* the list may have grown meanwhile */
+        cli_url_append(path, "?add_deny=true");
     (void)snprintf(done, sizeof(done),
                    "route %.*s is active on every reachable peer%s; see `gossamer routes`",
                    (int)id.size, (const char *)id.data,

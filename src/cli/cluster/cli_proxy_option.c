@@ -349,6 +349,14 @@ static int flag_keep_list(const struct route_flag *flag, json_t *stored, json_t 
                : CLI_DONE;
 }
 
+bool cli_route_adds_deny(const struct cli *cli)
+{
+    array_each (const struct route_flag, flag, route_flags, ROUTE_FLAGS)
+        if (flag->option == OPTION_DENY)
+            return cli->options[OPTION_DENY] && !flag_is_unset(cli, flag);
+    return false;
+}
+
 int cli_route_keep_lists(const struct cli *cli, const json_t *stored, json_t *options)
 {
     int code = CLI_DONE;

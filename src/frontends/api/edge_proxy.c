@@ -204,8 +204,10 @@ static enum edge_verdict proxy_change(struct edge_call *call, bool is_on)
 
 enum edge_verdict edge_proxy_put(struct edge_call *call)
 {
-    return edge_query_bool(call, "dry_run", &call->slot->is_dry_run) ? proxy_change(call, true)
-                                                                     : VERDICT_FAULT;
+    if (!edge_query_bool(call, "dry_run", &call->slot->is_dry_run) ||
+        !edge_query_bool(call, "add_deny", &call->slot->adds_deny))
+        return VERDICT_FAULT;
+    return proxy_change(call, true);
 }
 
 enum edge_verdict edge_proxy_remove(struct edge_call *call)
@@ -485,6 +487,22 @@ static void proxy_drop_dependents(json_t *stored, const struct route *route, con
     (void)json_object_del(stored, "id");
 }
 
+/* Adds the entries of a stored list that a given list lacks. */
+static void proxy_keep_entries(const json_t *stored, json_t *given)
+{
+    json_t *entry;
+    size_t at;
+
+    json_array_foreach (stored, at, entry) {
+        size_t i = 0;
+
+        while (i < json_array_size(given) && !json_equal(json_array_get(given, i), entry))
+            i++;
+        if (i == json_array_size(given))
+            (void)json_array_append(given, entry);
+    }
+}
+
 /* Completes a patch with the stored fields. The node refuses it if the route changes meanwhile. */
 static bool proxy_keep_fields(struct edge_call *call, json_t *patch)
 {
@@ -501,6 +519,8 @@ static bool proxy_keep_fields(struct edge_call *call, json_t *patch)
     route = route_read(&known->service);
     stored = proxy_json(known, true);
     proxy_drop_dependents(stored, &route, patch);
+    if (call->slot->adds_deny)
+        proxy_keep_entries(json_object_get(stored, "deny"), json_object_get(patch, "deny"));
     for (size_t i = 0; i < 2; i++) {
         json_t *headers = json_object_get(patch, lists[i]);
 

@@ -158,6 +158,7 @@ struct http_slot {
     bool is_source;                    /* of a browser's EventSource, as far as can be seen */
     bool is_past;                      /* it reads history, or turns it on */
     bool is_dry_run;                   /* it is only checked, and changes nothing */
+    bool adds_deny;                    /* a PATCH of a route adds to its deny list */
     bool is_batch;                     /* its body is a list of operations */
     bool sends_msgpack, wants_msgpack; /* where others have JSON */
     bool has_long_reals; /* a score in the JSON response needs EDGE_DIGITS_EXACT digits */
