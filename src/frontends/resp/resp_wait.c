@@ -243,21 +243,25 @@ static bool wait_put_part(struct resp_call *call, const struct resp_wait *wait,
                                               writer_done(&steps), SLICE_NONE});
 }
 
-/* Returns the time after which a wait is renewed. */
-static uint32_t wait_period_ms(const struct resp_call *call, const struct resp_wait *wait)
+/* Returns the time after which a wait is renewed. A failover starts the wait again, so a long one
+ * must end well before the client's timeout. */
+static uint32_t wait_period_ms(const struct resp_call *call, const struct resp_wait *wait,
+                               uint64_t left_us)
 {
-    uint32_t periods = resp_peer(call->conn->edge)->wait_count / WAITS_PER_PERIOD + 1, keys = 0;
+    uint64_t periods = instant_min(resp_peer(call->conn->edge)->wait_count / WAITS_PER_PERIOD + 1,
+                                   instant_min(left_us / INSTANT_MS(3 * WAIT_MS), PERIODS_MAX));
     struct reader in = reader_over(buffer_slice(&wait->keys));
+    uint32_t keys = 0;
 
     while (program_take(&in, &(struct program_record){0}))
         keys++;
-    return WAIT_MS * (keys > WATCHED_KEYS_MAX ? 1 : periods < PERIODS_MAX ? periods : PERIODS_MAX);
+    return periods == 0 || keys > WATCHED_KEYS_MAX ? WAIT_MS : (uint32_t)periods * WAIT_MS;
 }
 
 enum resp_verdict resp_wait_ask(struct resp_call *call, struct resp_wait *wait)
 {
-    uint32_t period_ms = wait_period_ms(call, wait);
     uint64_t left = wait->until > call->conn->now ? wait->until - call->conn->now : 0;
+    uint32_t period_ms = wait_period_ms(call, wait, left);
     struct slice contested = buffer_slice(&wait->contested);
     struct reader in = reader_over(buffer_slice(&wait->keys));
     struct txn_ticket own = wait->ticket;

@@ -46,7 +46,11 @@ enum status node_log_admit(struct node *node, struct node_log *log, struct node_
         return STATUS_UNREACHABLE;
     if (log_is_ready(node, log))
         return STATUS_OK;
-    list_push_back(&log->waiters, &task->in_load);
+    /* A request that was rolled back to wait for a key has already had its turn in this queue. */
+    if (node_op_is_direct(&task->op) && task->retry.waits > 0)
+        list_push_front(&log->waiters, &task->in_load);
+    else
+        list_push_back(&log->waiters, &task->in_load);
     if (log->driver == 0 && !node_log_is_busy(log))
         node_logs_wake(node, node->now);
     return STATUS_COLD;
