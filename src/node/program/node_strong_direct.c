@@ -259,7 +259,10 @@ static void direct_advance(struct direct *direct)
     node_log_charge(node, direct->log, direct->suspension.work);
     if (is_paused)
         return;
-    effects_join_arena(node->fx, direct->arena);
+    if (direct->has_paused) {
+        (void)effects_swap_arena(node->fx, &direct->arena);
+        effects_join_arena(node->fx, direct->arena);
+    }
     status = wants_pause ? STATUS_UNSUPPORTED : status;
     if (direct->has_asked && status != STATUS_COLD)
         node_query_forget(node, task);

@@ -8,6 +8,7 @@
 struct effects_chunk {
     struct effects_chunk *next; /* older and full */
     size_t size, used;          /* bytes of data */
+    bool is_joined;             /* it only waits for the reset; such chunks come last */
     _Alignas(16) uint8_t data[];
 };
 
@@ -50,6 +51,7 @@ void effects_reset(struct effects *effects)
     }
     if (kept) {
         kept->used = 0;
+        kept->is_joined = false;
         kept->next = NULL;
     }
     effects->chunks = kept;
@@ -85,7 +87,7 @@ static uint8_t *effects_room(struct effects *effects, size_t size)
 
     struct effects_chunk *chunk = effects->chunks;
 
-    if (!chunk || chunk->size - chunk->used < size) {
+    if (!chunk || chunk->is_joined || chunk->size - chunk->used < size) {
         size_t room = chunk ? chunk->size * 2 : CHUNK_SIZE_MIN;
 
         if (room < size)
@@ -97,6 +99,7 @@ static uint8_t *effects_room(struct effects *effects, size_t size)
         chunk->next = effects->chunks;
         chunk->size = room;
         chunk->used = 0;
+        chunk->is_joined = false;
         effects->chunks = chunk;
     }
 
@@ -172,24 +175,35 @@ void effects_hold_blob(struct effects *effects, struct blob *blob)
     effects->blobs[effects->blob_count++] = blob;
 }
 
-size_t effects_swap_arena(struct effects *effects, struct effects_chunk **other)
-{
-    struct effects_chunk *own = effects->chunks;
-    size_t size = 0;
-
-    effects->chunks = *other;
-    for (*other = own; own; own = own->next)
-        size += own->size;
-    return size;
-}
-
-void effects_join_arena(struct effects *effects, struct effects_chunk *other)
+static void effects_append_chunks(struct effects *effects, struct effects_chunk *chunks)
 {
     struct effects_chunk **end = &effects->chunks;
 
     while (*end)
         end = &(*end)->next;
-    *end = other;
+    *end = chunks;
+}
+
+/* Joined chunks stay. Otherwise each computation would inherit the memory of the one before it. */
+size_t effects_swap_arena(struct effects *effects, struct effects_chunk **other)
+{
+    struct effects_chunk *own = effects->chunks, **end = &own;
+    size_t size = 0;
+
+    for (; *end && !(*end)->is_joined; end = &(*end)->next)
+        size += (*end)->size;
+    effects->chunks = *other;
+    effects_append_chunks(effects, *end);
+    *end = NULL;
+    *other = own;
+    return size;
+}
+
+void effects_join_arena(struct effects *effects, struct effects_chunk *other)
+{
+    for (struct effects_chunk *chunk = other; chunk; chunk = chunk->next)
+        chunk->is_joined = true;
+    effects_append_chunks(effects, other);
 }
 
 void *effects_copy_items(struct effects *effects, const void *items, size_t size)

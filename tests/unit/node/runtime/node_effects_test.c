@@ -143,3 +143,23 @@ TEST(test_a_warm_arena_does_not_grow)
     assert_ptr_equal(fx.chunks, chunks);
     effects_close(&fx);
 }
+
+TEST(test_a_kept_arena_outlives_a_reset_and_is_not_passed_on)
+{
+    struct effects_chunk *first = NULL, *second = NULL;
+    struct effects effects = {0};
+    struct slice kept = effects_copy(&effects, slice_text("kept"));
+    size_t size;
+
+    (void)effects_alloc(&effects, 8u << 20);
+    size = effects_swap_arena(&effects, &first);
+    assert_true(size > 8u << 20);
+    effects_reset(&effects);
+    (void)effects_alloc(&effects, 100);
+    effects_join_arena(&effects, first);
+    (void)effects_alloc(&effects, 100);
+    assert_true(effects_swap_arena(&effects, &second) < 1u << 20);
+    assert_true(slice_equal(kept, slice_text("kept")));
+    effects_join_arena(&effects, second);
+    effects_close(&effects);
+}
