@@ -55,7 +55,7 @@ void node_log_unhold(struct node *node, struct node_log *log, struct list *waite
 }
 
 /* The requests that wait for a hold must neither time out nor fail over. A reply to no request
- * tells their entry peers so. */
+ * reports this to their entry peers. */
 static void hold_keep_alive(struct node *node, struct node_log *log)
 {
     struct message notice = {.kind = MESSAGE_OP_REPLY, .op_reply.object = log->ns};

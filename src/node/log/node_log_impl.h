@@ -161,7 +161,7 @@ struct node_log {
     /* node_log_hold.c */
     struct log_hold *hold; /* NULL: no request is paused */
     instant continue_at;   /* of that request, or of the waiters */
-    instant alive_at;      /* when the other peers are next told that this one is alive */
+    instant alive_at;      /* when the next keep-alive goes to the other peers */
     uint64_t work;         /* in this loop iteration */
     /* node_log_delay.c */
     struct list delayed;
