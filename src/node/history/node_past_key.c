@@ -250,14 +250,14 @@ static void key_follow(struct node *node, struct node_task *task, const struct r
     SCRATCH struct crdt_object row;
     const struct version *chosen;
     struct version version;
-    bool has_moved = false, has_passed = !page->is_truncated;
+    bool has_moved = false, has_passed = false;
     uint32_t count;
 
     for (uint32_t i = 0; i < page->item_count; i++) {
         if (!node_version_open(node, &page->items[i], &row, &version))
             continue;
         node_versions_note_writer(task, &row);
-        has_passed |= version.time < past->wanted.stamp;
+        has_passed |= version.time != 0 && version.time < past->wanted.stamp;
         chosen = key_wanted_in(node, task, &version, &count);
         if (past->wanted.actor == 0 || count == 0)
             continue;
@@ -270,12 +270,14 @@ static void key_follow(struct node *node, struct node_task *task, const struct r
             if (!key_take(node, task, &chosen[k]))
                 return;
         has_moved = true;
-        has_passed = !page->is_truncated;
+        has_passed = false;
     }
     if (past->wanted.actor == 0)
         key_finish(node, task, SLICE_NONE);
-    else if (has_passed)
+    else if (!page->is_truncated)
         key_gap(node, task);
+    else if (has_passed) /* a run that begins without a time sorts behind all rows that have one */
+        key_scan(node, task, STAGE_FOLLOW, &(uint64_t){0});
     else if (has_moved)
         key_search(node, task);
     else

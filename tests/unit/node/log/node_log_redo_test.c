@@ -44,16 +44,22 @@ static const struct log_redo *redo_of(struct log_net log, unsigned rank)
     return &node_log_find(log.net->peers[log.owners[rank]].node, slice_text(LOCKS))->redo;
 }
 
+static void set_history(struct log_net log, uint64_t ms)
+{
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text(LOCKS),
+                    .space = {.is_patch = true, .history_ms = ms, .has_history = true}};
+
+    assert_int_equal(net_do(log.net, 0, &op)->status, STATUS_OK);
+}
+
 /* Creates a sorted set "k" that has several chunks. */
 static struct log_net leaderboard(bool has_history)
 {
     struct log_net log = log_net(3);
-    struct op op = {.kind = OP_SPACE_PUT,
-                    .ns = slice_text(LOCKS),
-                    .space = {.is_patch = true, .history_ms = 3600000, .has_history = true}};
 
     if (has_history)
-        assert_int_equal(net_do(log.net, 0, &op)->status, STATUS_OK);
+        set_history(log, 3600000);
     net_run(log.net, 3000);
     for (unsigned i = 0; i < MEMBERS; i += 3)
         command(log.net, log.owners[0], "ZADD k %u player:%040u %u player:%040u %u player:%040u", i,
@@ -202,6 +208,29 @@ TEST(test_the_past_has_every_version_between_two_rows)
         if (i % 7)
             assert_int_equal(strlen(log.net->reply.bodies[0]), 10 * (i % 7));
     }
+    net_delete(log.net);
+}
+
+TEST(test_the_past_is_found_behind_the_rows_of_an_earlier_history)
+{
+    struct log_net log = leaderboard(true);
+    struct op get = {.kind = OP_GET, .ns = slice_text(LOCKS), .key = slice_text("text")};
+
+    for (unsigned i = 0; i < 40; i++) {
+        command(log.net, 0, "SET text %u", i);
+        (void)log_barrier(log.net, 0);
+    }
+    set_history(log, 0);
+    net_run(log.net, 5);
+    command(log.net, 0, "SET text undated");
+    set_history(log, 3600000);
+    command(log.net, 0, "SET text wanted");
+    net_run(log.net, 5);
+    get.at = op_time_of(log.net->peers[0].node->wall_ms);
+    net_run(log.net, 5);
+    command(log.net, 0, "SET text later");
+    assert_int_equal(net_do(log.net, 0, &get)->status, STATUS_OK);
+    assert_string_equal(log.net->reply.bodies[0], "wanted");
     net_delete(log.net);
 }
 
