@@ -199,8 +199,10 @@ void node_gc_fail(struct node *node, struct gc_round *round, enum status status)
         node_gc_due_again(node, round);
         node->state.gc->history[round->partition].has_expired |= round->is_local;
         node->state.gc->is_rich = false;
+        /* A stale round number is now corrected, and a longer wait would outlast our turn. */
         node->state.gc->again[round->partition] =
-            node->now + prng_jitter(&node->prng, GC_AGAIN_US, 25);
+            node->now +
+            prng_jitter(&node->prng, status == STATUS_STALE ? GC_SOON_US : GC_AGAIN_US, 25);
         node_trace(node, TRACE_GC_REFUSED, round->partition, node->self, status);
         if (round->state == GC_ASK)
             node_gc_release(node, round);

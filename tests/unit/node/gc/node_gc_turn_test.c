@@ -107,3 +107,27 @@ TEST(test_many_tombstones_speed_up_rounds_while_another_namespace_has_history)
     gc_flush(net, 0);
     net_delete(net);
 }
+
+/* An owner other than the first would otherwise miss its turn, and wait 40 s for the next. */
+TEST(test_a_round_with_a_stale_number_is_repeated_soon)
+{
+    struct net *net = gc_formed(3);
+    uint32_t partition = gc_partition(net, "k0");
+    uint64_t owners[REPLICAS_MAX], absent;
+
+    gc_deleted(net, 1);
+    net_run(net, 3000);
+    assert_int_equal(node_gc_owners(net->peers[0].node, partition, owners, &absent), 3);
+    for (unsigned i = 0; i < 3; i++) {
+        struct sync *sync = net->peers[i].node->sync;
+        struct sync_ballot ballot = *sync_ballot(sync, partition);
+
+        ballot.number += gc_id(net, i) != owners[0];
+        sync_ballot_set(sync, partition, &ballot);
+        gc_on(net, i);
+    }
+    net_run(net, 2000);
+    assert_true(net->traces[TRACE_GC_REFUSED] > 0);
+    assert_int_equal(gc_left(net, 0), 0);
+    net_delete(net);
+}
