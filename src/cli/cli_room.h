@@ -458,9 +458,10 @@ int cli_rewrite(const struct cli *cli, const struct cli_request *request, const 
 /* cli_route_options sets the fields of `route` for the options on the command line. It returns an
  * exit code, and has printed the error unless that is CLI_DONE. */
 int cli_route_options(const struct cli *cli, const char *host, json_t *route);
-/* cli_route_keep_lists adds the deny list of the `stored` route, which may be NULL, to that in
- * `options`. It prints an error if the options would drop a user or an allowed network. */
-int cli_route_keep_lists(const struct cli *cli, const json_t *stored, json_t *options);
+/* cli_route_check_lists fails if `options` would drop a user or an allowed network of the `stored`
+ * route, which may be NULL. cli_route_merge_deny adds that route's deny list to the one there. */
+int cli_route_check_lists(const struct cli *cli, const json_t *stored, json_t *options);
+int cli_route_merge_deny(const json_t *stored, json_t *options);
 /* cli_route_adds_deny returns whether --deny adds to the stored list instead of replacing it. */
 bool cli_route_adds_deny(const struct cli *cli);
 /* cli_route_warn_https warns if the peer lacks a setting that --https needs for `host`. */

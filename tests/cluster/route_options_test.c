@@ -285,6 +285,13 @@ TEST(test_a_deny_list_keeps_the_entries_of_a_concurrent_change)
            "\"deny\":[\"10.0.0.2\",\"10.0.0.1\"]");
 }
 
+TEST(test_concurrent_commands_on_one_route_all_take_effect)
+{
+    run("for i in $(seq 12); do (tool route add dc.test web --deny 10.0.0.$i || touch failed) & "
+        "done; wait; test ! -e failed");
+    expect("tool curl /v1/routes/dc.test | grep -o 10.0.0 | wc -l", "12");
+}
+
 TEST(test_all_paths_of_a_host_redirect_to_https)
 {
     run("tool route add p.test web --path /early && tool route add p.test web --https "

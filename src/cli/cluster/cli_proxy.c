@@ -7,6 +7,7 @@
 
 #include "catalog.h"
 
+#define ROUTE_ATTEMPTS 100u
 #define COLUMNS_USUAL 8u /* of routes; the others are for -o wide */
 
 /* Adds the member "options" to each route: the names of its options, such as "https,compress". An
@@ -300,6 +301,20 @@ static int route_check_arguments(const struct cli *cli)
     return CLI_DONE;
 }
 
+/* Sends a change, and repeats it while other changes of the route come first. */
+static int route_change(const struct cli *cli, struct cli_request *request, const char *done)
+{
+    for (unsigned attempt = 1;; attempt++) {
+        cli_reply_auto reply = {0};
+        int code;
+
+        request->expected = attempt < ROUTE_ATTEMPTS ? 412 : 0;
+        code = cli_ask_checked(cli, request, &reply);
+        if (code != CLI_DONE || reply.status != 412)
+            return code == CLI_DONE ? cli_put_done(cli, &reply, done) : code;
+    }
+}
+
 int cli_route_add(struct cli *cli)
 {
     char path[CLI_URL_MAX], made[300] = "", done[400];
@@ -331,15 +346,15 @@ int cli_route_add(struct cli *cli)
     if (code == CLI_DONE && !body)
         code = cli_fail(CLI_USAGE, NULL, "host and service names must be valid UTF-8");
     if (code == CLI_DONE)
-        code = cli_route_keep_lists(cli, stored, body);
-    if (code == CLI_DONE && cli_route_adds_deny(cli)) /* the list may have grown meanwhile */
+        code = cli_route_check_lists(cli, stored, body);
+    if (code == CLI_DONE && cli_route_adds_deny(cli))
         cli_url_append(path, "?add_deny=true");
     (void)snprintf(done, sizeof(done),
                    "route %.*s is active on every reachable peer%s; see `gossamer routes`",
                    (int)id.size, (const char *)id.data,
                    cli->options[OPTION_TCP] ? " that has the port in proxy.tcp_ports" : "");
     if (code == CLI_DONE)
-        code = cli_change(cli, &request, done);
+        code = route_change(cli, &request, done);
     if (code == CLI_DONE) {
         route_warn(cli, stored);
         route_warn_port(cli);

@@ -325,7 +325,7 @@ static bool flag_list_has(const json_t *list, const json_t *wanted)
 
 /* A list of users or allowed networks that omits an entry may be meant to add access or to revoke
  * it. Either guess would be wrong for some users, so the command is refused. */
-static int flag_keep_list(const struct route_flag *flag, json_t *stored, json_t *given)
+static int flag_check_list(const struct route_flag *flag, json_t *stored, json_t *given)
 {
     const char *name = cli_options[flag->option].name, *lost = NULL, *user;
     char hint[120];
@@ -334,14 +334,8 @@ static int flag_keep_list(const struct route_flag *flag, json_t *stored, json_t 
 
     json_object_foreach (stored, user, entry)
         lost = json_object_get(given, user) ? lost : user;
-    json_array_foreach (stored, at, entry) {
-        if (flag_list_has(given, entry))
-            continue;
-        if (flag->option != OPTION_DENY)
-            lost = json_string_value(entry);
-        else if (json_array_append(given, entry) != 0)
-            return cli_out_of_memory();
-    }
+    json_array_foreach (stored, at, entry)
+        lost = flag_list_has(given, entry) ? lost : json_string_value(entry);
     snprintf(hint, sizeof(hint),
              "repeat the entries that should stay, or add `--unset %s` to replace the list", name);
     return lost
@@ -357,14 +351,25 @@ bool cli_route_adds_deny(const struct cli *cli)
     return false;
 }
 
-int cli_route_keep_lists(const struct cli *cli, const json_t *stored, json_t *options)
+int cli_route_merge_deny(const json_t *stored, json_t *options)
+{
+    json_t *given = json_object_get(options, "deny"), *entry;
+    size_t at;
+
+    json_array_foreach (json_object_get(stored, "deny"), at, entry)
+        if (!flag_list_has(given, entry) && json_array_append(given, entry) != 0)
+            return cli_out_of_memory();
+    return CLI_DONE;
+}
+
+int cli_route_check_lists(const struct cli *cli, const json_t *stored, json_t *options)
 {
     int code = CLI_DONE;
 
     array_each (const struct route_flag, flag, route_flags, ROUTE_FLAGS)
-        if (code == CLI_DONE && flag_is_access_list(flag) && cli->options[flag->option] &&
-            !flag_is_unset(cli, flag))
-            code = flag_keep_list(flag, json_object_get(stored, flag->field),
-                                  json_object_get(options, flag->field));
+        if (code == CLI_DONE && flag_is_access_list(flag) && flag->option != OPTION_DENY &&
+            cli->options[flag->option] && !flag_is_unset(cli, flag))
+            code = flag_check_list(flag, json_object_get(stored, flag->field),
+                                   json_object_get(options, flag->field));
     return code;
 }

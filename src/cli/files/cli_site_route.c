@@ -183,7 +183,9 @@ static int route_make(struct site *site, const char *deployment, json_t **route)
     if (json_object_get(site->options, "basic_auth") && cli_site_has_users(*route, true))
         (void)json_object_del(*route, "basic_auth"); /* recorded without their passwords */
     if (code == CLI_DONE && site->options)
-        code = cli_route_keep_lists(site->client.cli, *route, site->options);
+        code = cli_route_check_lists(site->client.cli, *route, site->options);
+    if (code == CLI_DONE && site->options && cli_route_adds_deny(site->client.cli))
+        code = cli_route_merge_deny(*route, site->options);
     if (code == CLI_DONE && (!route_apply_options(site, *route) ||
                              json_object_set_new(*route, "deployment", json_string(deployment))))
         code = cli_out_of_memory();

@@ -624,7 +624,7 @@ void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
             edge_fault_set(&fault, PROBLEM_CONFLICT,
                            "the cluster has 1024 routes, which is the limit", NULL);
         if (result->status == STATUS_PRECONDITION)
-            edge_fault_set(&fault, PROBLEM_CONFLICT,
+            edge_fault_set(&fault, PROBLEM_PRECONDITION_FAILED,
                            "another request has just changed this route; repeat this one", NULL);
         edge_answer_fault(answer, &fault, result);
     } else if (instance) {

@@ -26,8 +26,7 @@
 
 /* --- the disk */
 
-/* An instance as it travels. */
-static struct message_service node_service_message(const struct catalog_instance *instance)
+struct message_service node_service_message(const struct catalog_instance *instance)
 {
     return (struct message_service){.home = instance->home,
                                     .id = instance->id,
@@ -106,8 +105,7 @@ static uint64_t service_floor(const struct node *node, const struct catalog_inst
     return node->state.services->is_restored && missed > last ? missed : last;
 }
 
-static enum status node_services_change(struct node *node, struct message_service *told,
-                                        uint64_t task)
+enum status node_services_change(struct node *node, struct message_service *told, uint64_t task)
 {
     const struct catalog_instance *known = catalog_find(node->catalog, told->home, told->id);
     struct slice id = effects_copy(node->fx, told->id); /* what is told may be of `known` */
@@ -140,7 +138,7 @@ static bool service_is_ghost(const struct node *node, const struct message_servi
            !catalog_find(node->catalog, told->home, told->id);
 }
 
-static void service_merge(struct node *node, uint64_t peer, struct slice body)
+void node_services_merge(struct node *node, uint64_t peer, struct slice body)
 {
     struct message message;
     struct message_service *told = &message.service;
@@ -433,31 +431,7 @@ static enum status service_put(struct node *node, const struct op *op, struct me
     return STATUS_OK;
 }
 
-/* The route an operation names, or a new one. */
-static enum status service_route(struct node *node, const struct op *op,
-                                 struct message_service *told, bool *is_created)
-{
-    const struct catalog_instance *known = catalog_find(node->catalog, ROUTE_HOME, op->service.id);
-
-    *is_created = !known || known->flags & SERVICE_GONE;
-    if (node_clock_check(node, op) != STATUS_OK)
-        return STATUS_UNREACHABLE;
-    if (op->service.known_change && !node_knows_services(node))
-        return STATUS_NOT_READY; /* the route that the patch means may still be unknown here */
-    if (op->service.known_change && op->service.known_change != (known ? known->stamp : 1))
-        return STATUS_PRECONDITION;
-    if (!op->service.is_enabled && *is_created)
-        return STATUS_MISSING;
-    if (!op->service.is_enabled)
-        *told = node_service_message(known);
-    told->home = ROUTE_HOME;
-    told->stamp = SERVICE_NOW;
-    told->flags = (uint8_t)(op->service.is_enabled ? 0 : SERVICE_GONE);
-    return STATUS_OK;
-}
-
-/* A change is durable, or not: answers who asked for it. */
-static void node_services_stored(struct node *node, struct node_task *task, enum status status)
+void node_services_stored(struct node *node, struct node_task *task, enum status status)
 {
     struct node_outcome outcome = {.status = status, .is_created = task->coord.is_created};
     const struct op op = {.kind = OP_SERVICE}; /* what a result shows must outlive the task */
@@ -545,7 +519,7 @@ void node_services_message(struct node *node, uint64_t peer, const struct messag
         services_compare(node, peer, &message->services);
 }
 
-static void services_expired(struct node *node, struct node_task *task)
+void node_services_expired(struct node *node, struct node_task *task)
 {
     node_services_stored(node, task, STATUS_DEADLINE);
 }
@@ -562,7 +536,7 @@ static struct slice service_drain_reason(const struct op *op, const struct catal
 void node_services_begin(struct node *node, struct node_task *task)
 {
     static const struct task_handlers handlers = {.stored = node_services_stored,
-                                                  .expired = services_expired};
+                                                  .expired = node_services_expired};
     const struct op *op = &task->op;
     const struct catalog_instance *known = NULL;
     struct message_service told = {.home = node->self,
@@ -574,10 +548,12 @@ void node_services_begin(struct node *node, struct node_task *task)
 
     task->handlers = &handlers;
     (void)node_remote_follow(node);
+    if (op->service.step == SERVICE_ROUTE) {
+        node_route_begin(node, task);
+        return;
+    }
     if (op->service.step == SERVICE_PUT) {
         status = service_put(node, op, &told, &task->coord.is_created);
-    } else if (op->service.step == SERVICE_ROUTE) {
-        status = service_route(node, op, &told, &task->coord.is_created);
     } else {
         status = service_named(node, op, &known);
         if (status == STATUS_OK)
@@ -710,10 +686,11 @@ static void services_rank_changed(struct node *node, const struct swim_output *c
     node_services_member(node, change->id8);
 }
 
-static const struct replicated_list service_list = {.prefix = "service/",
+static const struct replicated_list service_list = {.prefix = SERVICE_LIST_PREFIX,
                                                     .at = service_at,
                                                     .encode = service_encode,
-                                                    .merge = service_merge,
+                                                    .merge = node_services_merge,
+                                                    .poll = node_route_poll,
                                                     .compares_itself = true};
 
 const struct node_subsystem node_services_subsystem = {.state_size = sizeof(struct node_services),

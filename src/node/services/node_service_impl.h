@@ -12,14 +12,30 @@ void node_services_news(struct node *node);
 void node_services_wake(struct node *node);
 /* Issues a timestamp above `above` for a change or a health report. */
 uint64_t node_services_stamp(struct node *node, uint64_t above);
-/* Tells everybody of an instance what is new, which has the stamp SERVICE_NOW; `task` (0: none)
- * hears when it is durable. */
+/* Applies a change and sends it to all peers. A timestamp of SERVICE_NOW is replaced by a new one.
+ * The task with the number `task`, unless that is 0, is notified when the change is durable. */
 #define SERVICE_NOW UINT64_MAX
+enum status node_services_change(struct node *node, struct message_service *told, uint64_t task);
+/* Returns the message that describes an entry. */
+struct message_service node_service_message(const struct catalog_instance *instance);
+/* Merges an entry of the replicated list with this prefix. */
+#define SERVICE_LIST_PREFIX "service/"
+void node_services_merge(struct node *node, uint64_t peer, struct slice body);
+/* These reply to the client of a change, and end its task. */
+void node_services_stored(struct node *node, struct node_task *task, enum status status);
+void node_services_expired(struct node *node, struct node_task *task);
 /* Deregisters an instance at all peers. */
 enum status node_services_remove(struct node *node, const struct catalog_instance *instance);
 
 /* Deletes the row of an entry from the disk; a catalog_drop whose context is the node. */
 void node_service_dropped(void *context, const struct catalog_instance *instance);
+
+/* --- node_route.c */
+
+void node_route_begin(struct node *node, struct node_task *task);
+/* Handles another peer's question about a route, or its reply. */
+void node_route_poll(struct node *node, uint64_t peer, const struct frame *frame,
+                     struct slice body);
 
 /* --- node_remote.c */
 
