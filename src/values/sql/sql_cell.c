@@ -90,14 +90,19 @@ struct sql_cell sql_cell_text(struct slice bytes)
                              .bytes = bytes};
 }
 
-static bool cell_has_escapes(struct slice text)
+/* Returns the bit of `seen` that describes how JSON text writes the characters that some encoders
+ * escape, or 0 if it has none. */
+static uint32_t cell_escapes_seen(struct slice text)
 {
     const uint8_t *at = text.data, *last = at + text.size - 1;
+    uint8_t bits = 0;
 
     for (; at < last && (at = memchr(at, '\\', (size_t)(last - at))); at += 2)
         if (at[1] == 'u' || at[1] == '/')
-            return true;
-    return false;
+            return SEEN_ESCAPED;
+    for (size_t i = 0; i < text.size; i++)
+        bits |= text.data[i];
+    return bits >= 0x80 || memchr(text.data, '/', text.size) ? SEEN_UNESCAPED : 0;
 }
 
 static bool cell_is_amount(struct slice text)
@@ -112,7 +117,7 @@ static bool cell_is_amount(struct slice text)
     return has_digit;
 }
 
-static uint16_t cell_words_seen(struct slice text)
+static uint32_t cell_words_seen(struct slice text)
 {
     if (cell_is_amount(text))
         return SEEN_AMOUNT;
@@ -121,7 +126,7 @@ static uint16_t cell_words_seen(struct slice text)
                : 0;
 }
 
-uint16_t sql_cell_seen(const struct sql_cell *cell)
+uint32_t sql_cell_seen(const struct sql_cell *cell)
 {
     struct slice text = cell->bytes;
 
@@ -132,13 +137,13 @@ uint16_t sql_cell_seen(const struct sql_cell *cell)
     if (text.data[0] < ' ' && sql_pair_open(&(struct sql_cell){.type = SQLITE_TEXT, .bytes = text}))
         return SEEN_NUMBER;
     if (jsonscan_is_decimal(text))
-        return SEEN_TEXT | SEEN_DIGITS;
-    if ((text.data[0] == '[' || text.data[0] == '{') && cell_has_escapes(text))
-        return SEEN_TEXT | SEEN_WORDS | SEEN_ESCAPED;
+        return SEEN_DIGITS;
+    if (text.data[0] == '[' || text.data[0] == '{')
+        return SEEN_WORDS | cell_escapes_seen(text);
     /* Most text begins with a letter, and this runs for every row. */
     if (text.data[0] > '9' || !sql_is_number(text))
-        return SEEN_TEXT | SEEN_WORDS | cell_words_seen(text);
-    return SEEN_TEXT | SEEN_OTHER_NUMBER | (text.data[0] == '0' ? SEEN_CODE : 0);
+        return SEEN_WORDS | cell_words_seen(text);
+    return SEEN_OTHER_NUMBER | (text.data[0] == '0' ? SEEN_CODE : 0);
 }
 
 /* Writes the shortest of 15 to 17 digits that read as the same number, so that a field comes back

@@ -29,7 +29,8 @@ static bool table_compares_digits(const struct sql_plan *plan, const struct sql_
     return false;
 }
 
-bool sql_column_meets_digits(const struct sql_plan *plan, const struct sql_column *column)
+/* Returns whether a column may be compared with another one that has numbers stored as text. */
+static bool column_meets_digits(const struct sql_plan *plan, const struct sql_column *column)
 {
     for (uint32_t i = 0; (column->uses & (USE_EXPRESSION | USE_UNKNOWN)) && i < plan->input_count;
          i++)
@@ -56,7 +57,7 @@ static bool column_is_misread(const struct sql_plan *plan, const struct sql_colu
         return true;
     if (sql_keeps_text(column))
         return column->uses & NEEDS_NUMBER;
-    if ((column->uses & USE_NEAR_TEXT) || sql_column_meets_digits(plan, column))
+    if ((column->uses & USE_NEAR_TEXT) || column_meets_digits(plan, column))
         return true;
     if (column->is_paired)
         return (column->uses & (USE_NUMBER | USE_EXPRESSION)) && (column->seen & SEEN_OTHER_NUMBER);
@@ -171,12 +172,26 @@ static bool column_refuse(const struct sql_table *table, const struct sql_column
                     table->name, column->name, column->seen & SEEN_IN_HASH ? "hashes" : "strings");
 }
 
-/* Returns whether the statement depends on digits that an integer has lost as a real. */
-static bool column_needs_digits(const struct sql_column *column)
+/* Returns whether a statement sorts, or has a bound to which a huge integer may be rounded. */
+static bool text_orders_huge(const struct sql_text *text)
 {
-    return (column->seen & SEEN_HUGE) &&
-           ((column->uses & (USE_RETURNED | USE_CHARACTERS)) ||
-            ((column->uses & NEEDS_NUMBER) && !(column->uses & USE_ORDER)));
+    for (const struct sql_token *token = text->first; token < text->end; token++)
+        if (sql_token_is(token, "order min max") ||
+            (token->kind == TOKEN_NUMBER && sql_real(token->text) >= 0x1p63))
+            return true;
+    return false;
+}
+
+/* Returns whether the statement depends on digits that an integer has lost as a real. */
+static bool column_needs_digits(const struct sql_plan *plan, const struct sql_column *column)
+{
+    if (!(column->seen & SEEN_HUGE))
+        return false;
+    if (column->uses & (USE_RETURNED | USE_CHARACTERS | USE_EXPRESSION))
+        return true;
+    return column->uses & USE_ORDER
+               ? text_orders_huge(&plan->bound) || text_orders_huge(&plan->bound_reduce)
+               : column->uses & USE_NUMBER;
 }
 
 static bool column_refuse_text(const struct sql_table *table, const struct sql_column *column,
@@ -207,12 +222,13 @@ static bool column_read_as_text(struct sql_column *column)
 static bool column_check(const struct sql_plan *plan, const struct sql_input *input,
                          struct sql_column *column, bool may_repeat, struct sql_error *error)
 {
-    bool needs_digits = column_needs_digits(column);
+    bool needs_digits = column_needs_digits(plan, column);
 
     if (needs_digits && (!may_repeat || (column->uses & MAY_NEED_NUMBER)))
         return sql_fail(error, STATUS_BAD,
                         "%s.%s has integers beyond 64 bits, which this statement would "
-                        "round; value -> '$.\"FIELD\"' is their exact text",
+                        "round; value -> '$.\"FIELD\"' is their exact text, and FIELD + 0 "
+                        "rounds them",
                         input->table.name, column->name);
     if (needs_digits || column_is_misread(plan, column))
         return may_repeat && column_may_be_text(column)
@@ -247,8 +263,15 @@ bool sql_check_types(struct sql_plan *plan, bool may_repeat, bool is_last_chance
 
 /* --- results that may be wrong */
 
+static bool plan_mentions(const struct sql_plan *plan, const char *name)
+{
+    return sql_tokens_name(plan->given.first, plan->given.end, slice_text(name)) ||
+           sql_tokens_name(plan->given_reduce.first, plan->given_reduce.end, slice_text(name));
+}
+
 /* Returns what a column has and what to write instead, if the statement misreads its values. */
-static const char *column_fault(const struct sql_column *column, bool is_checked)
+static const char *column_fault(const struct sql_plan *plan, const struct sql_column *column,
+                                bool is_checked, bool has_mixed_words)
 {
     if (!column->is_needed)
         return NULL;
@@ -266,9 +289,25 @@ static const char *column_fault(const struct sql_column *column, bool is_checked
     if ((column->seen & SEEN_WORDS) && (column->uses & TAKES_AS_NUMBER) && !is_checked)
         return "text that is not a plain number, and this statement would take it for one; CAST it "
                "AS numeric to use its leading digits";
-    if ((column->seen & SEEN_ESCAPED) && (column->uses & USE_ESCAPABLE))
-        return "JSON with escapes such as K\\u00f6ln, which the pattern would miss; search the "
-               "values of json_tree";
+    if ((column->seen & SEEN_ESCAPED) && (column->seen & SEEN_UNESCAPED) &&
+        (column->uses & USE_CHARACTERS) && strcasecmp(column->name, "value") != 0 &&
+        sql_tokens_find(plan->bound.first, plan->bound.end,
+                        "group partition distinct join union except intersect"))
+        return "JSON with and without escapes such as K\\u00f6ln, so equal values have different "
+               "text; use their parts with ->>, or value -> 'FIELD' for the text as it is";
+    if ((column->seen & SEEN_TWICE) && plan_mentions(plan, column->name))
+        return "two values in one document, whose field names differ at most in case; "
+               "value ->> 'FIELD' reads the first with that exact name";
+    /* sql_compare.c sees only the first column of a temporary index. */
+    if ((column->seen & SEEN_NUMBER) && column_meets_digits(plan, column) &&
+        sql_tokens_find(plan->bound.first, plan->bound.end,
+                        "group distinct limit union except intersect"))
+        return "numbers, and the statement compares a number with text such as '25', which equals "
+               "no "
+               "number; append + 0 to the text";
+    if ((column->seen & (SEEN_WORDS | SEEN_NUMBER)) == SEEN_WORDS && !column->is_key &&
+        (column->uses & USE_OPEN_RANGE) && has_mixed_words)
+        return "words, but is compared with numbers, which equal no text, and are less than any";
     if ((column->uses & USE_OTHER_TIME) &&
         (strcasecmp(column->name, "modified") == 0 || strcasecmp(column->name, "expires") == 0))
         return "times such as '2026-01-31 08:00:00.000', which are compared as text; convert the "
@@ -276,15 +315,18 @@ static const char *column_fault(const struct sql_column *column, bool is_checked
     return NULL;
 }
 
-/* Checks the columns of a table, which is the namespace `origin` or the output of its map. */
+/* Checks the columns of a table, which is the namespace of an input or the output of its map. */
 static bool table_check(const struct sql_plan *plan, const struct sql_engine *engine,
-                        const struct sql_table *table, const struct sql_table *origin)
+                        const struct sql_table *table, const struct sql_input *input)
 {
+    const struct sql_table *origin = &input->table;
+
     array_each (const struct sql_column, column, table->columns, table->count) {
         const struct sql_column *source =
             table == origin ? column : sql_column_find(origin, slice_text(column->name));
         const char *fault =
-            column_fault(column, source && source->is_numeric && source->is_checked);
+            column_fault(plan, column, source && source->is_numeric && source->is_checked,
+                         engine->has_mixed_words || input->counts[COUNT_WORDS] > 0);
 
         if (engine->work->is_cancelled)
             break;
@@ -384,12 +426,6 @@ static bool plan_confuses_types(const struct sql_plan *plan, const struct sql_en
            (text_compares(&plan->bound, words) || text_compares(&plan->bound_reduce, words));
 }
 
-static bool plan_mentions(const struct sql_plan *plan, const char *name)
-{
-    return sql_tokens_name(plan->given.first, plan->given.end, slice_text(name)) ||
-           sql_tokens_name(plan->given_reduce.first, plan->given_reduce.end, slice_text(name));
-}
-
 bool sql_column_hides_field(const struct sql_plan *plan, const struct sql_column *column)
 {
     char field[16];
@@ -425,8 +461,8 @@ bool sql_check_result(const struct sql_plan *plan, const struct sql_engine *engi
 
     array_each (const struct sql_input, input, plan->inputs, plan->input_count)
         if (!table_check_hidden(plan, &input->table, engine->error) ||
-            !table_check(plan, engine, &input->table, &input->table) ||
-            (plan->is_map_reduce && !table_check(plan, engine, &input->output, &input->table)))
+            !table_check(plan, engine, &input->table, input) ||
+            (plan->is_map_reduce && !table_check(plan, engine, &input->output, input)))
             return false;
     if (plan_pairs_other_fields(plan))
         fault = "SELECT * gives these namespaces different columns, or another order, and a "
@@ -434,9 +470,6 @@ bool sql_check_result(const struct sql_plan *plan, const struct sql_engine *engi
     else if (plan->input_count > 0 && sql_usage_misses_key_alias(&plan->given))
         fault =
             "GROUP BY key would use the built-in column and not the alias: choose another alias";
-    else if (sql_dialect_uses_zone(&plan->bound) || sql_dialect_uses_zone(&plan->bound_reduce))
-        fault = "'localtime' and 'utc' need your time zone, which the peers do not know; write an "
-                "offset such as '+9 hours'";
     else if (plan_confuses_types(plan, engine))
         fault = "the statement compares a number with text such as '25', which equals no number; "
                 "append + 0 to the text to compare numbers, or || '' to the number to compare text";

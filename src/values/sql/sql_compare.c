@@ -16,10 +16,11 @@ static void compare_notice(sqlite3_value *operand, struct slice text)
 {
     sqlite3 *db = ((const struct vdbe_value *)operand)->db;
     struct sql_engine *engine = db ? sql_engine_of(db) : NULL;
-    uint16_t seen = sql_cell_seen(&(struct sql_cell){.type = SQLITE_TEXT, .bytes = text});
+    uint32_t seen = sql_cell_seen(&(struct sql_cell){.type = SQLITE_TEXT, .bytes = text});
 
     if (!engine)
         return;
+    engine->has_mixed_words |= (seen & SEEN_WORDS) != 0;
     engine->has_mixed_codes |= (seen & (SEEN_OTHER_NUMBER | SEEN_AMOUNT)) != 0;
     engine->has_mixed_types |=
         (seen & SEEN_DIGITS) ||

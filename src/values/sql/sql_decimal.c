@@ -28,7 +28,7 @@ static bool cell_is_blank(const struct sql_cell *cell)
 /* Returns the number of a stored value. Its text may also be a code such as 007. */
 static struct sql_cell pair_number(const struct sql_cell *stored)
 {
-    uint16_t seen = 0;
+    uint32_t seen = 0;
 
     if (stored->type != SQLITE_TEXT)
         return *stored;

@@ -127,16 +127,6 @@ static void dialect_concat_inverse(sqlite3_context *context, int count, sqlite3_
 
 /* --- dates and times */
 
-bool sql_dialect_uses_zone(const struct sql_text *text)
-{
-    for (const struct sql_token *token = text->first; token < text->end; token++)
-        if (token->kind == TOKEN_STRING && sql_token_is(token - 1, ",") && token->open &&
-            sql_token_is(token->open - 1, "date time datetime julianday unixepoch strftime") &&
-            (sql_name_equal(token->name, "localtime") || sql_name_equal(token->name, "utc")))
-            return true;
-    return false;
-}
-
 /* Returns whether 3.40 lacks a time value or a modifier, such as '+0001-02-03'. */
 static bool dialect_is_newer_time(const char *text, bool is_modifier)
 {
@@ -147,41 +137,39 @@ static bool dialect_is_newer_time(const char *text, bool is_modifier)
 }
 
 /* Calls the original function, or leaves the result NULL where 3.40 does. The modifiers that would
- * read the peer's time zone are replaced by one that adds nothing. */
+ * read the peer's time zone are refused. */
 static void dialect_call_date(sqlite3_context *context, int count, sqlite3_value **values, int time)
 {
-    SCRATCH sqlite3_value *changed[SQL_ARGUMENTS_MAX];
-    const char *modifier = NULL;
-    sqlite3_value *made = NULL;
+    sqlite3_value *changed[3] = {0};
 
-    for (int i = 0; i < count; i++) {
-        const char *text = i >= time ? dialect_text(values[i]) : "";
+    for (int i = time; i < count; i++) {
+        const char *text = dialect_text(values[i]);
 
         if (dialect_is_newer_time(text, i > time))
             return;
-        changed[i] = values[i];
         if (i > time && (strcasecmp(text, "localtime") == 0 || strcasecmp(text, "utc") == 0)) {
-            changed[i] = NULL;
-            modifier = "+0 seconds";
+            sqlite3_result_error(context,
+                                 "'localtime' and 'utc' need your time zone, which the peers do "
+                                 "not know; write an offset such as '+9 hours'",
+                                 -1);
+            return;
         }
     }
     /* Without any modifier, later versions move 31 February and the end of a month's last second to
      * the next month. For text with a date, 'auto' changes nothing else. */
-    if (SQLITE_VERSION_NUMBER >= 3041000 && count == time + 1 &&
-        strspn(dialect_text(values[time]), "0123456789") == 4 &&
-        dialect_text(values[time])[4] == '-') {
-        changed[count++] = NULL;
-        modifier = "auto";
-    }
-    if (modifier && !(made = sqlite3ValueNew(NULL))) {
+    if (SQLITE_VERSION_NUMBER < 3041000 || count != time + 1 ||
+        strspn(dialect_text(values[time]), "0123456789") != 4 ||
+        dialect_text(values[time])[4] != '-') {
+        dialect_original(context)->call(context, count, values);
+    } else if (!(changed[count] = sqlite3ValueNew(NULL))) {
         sqlite3_result_error_nomem(context);
-        return;
+    } else {
+        changed[0] = values[0];
+        changed[time] = values[time];
+        sqlite3ValueSetStr(changed[count], -1, "auto", SQLITE_UTF8, SQLITE_STATIC);
+        dialect_original(context)->call(context, count + 1, changed);
+        sqlite3_value_free(changed[count]);
     }
-    sqlite3ValueSetStr(made, -1, modifier, SQLITE_UTF8, SQLITE_STATIC);
-    for (int i = time; i < count; i++)
-        changed[i] = changed[i] ? changed[i] : made;
-    dialect_original(context)->call(context, count, changed);
-    sqlite3_value_free(made);
 }
 
 static void dialect_date(sqlite3_context *context, int count, sqlite3_value **values)

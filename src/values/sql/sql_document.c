@@ -154,7 +154,7 @@ void sql_node_result(sqlite3_context *context, struct sql_document *document, ui
     } else if (kind == 't' || kind == 'f') {
         sqlite3_result_int(context, kind == 't');
     } else if (kind != 'n') {
-        uint16_t seen = 0;
+        uint32_t seen = 0;
         struct sql_cell cell = sql_number_cell(text, &seen);
 
         document->engine->has_rounded |= seen != 0;

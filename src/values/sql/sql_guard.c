@@ -1,6 +1,7 @@
 /* sql_guard.c: bounds the functions of SQLite whose time is not proportional to the size
  * of their arguments, because one call cannot be interrupted. Each is replaced by a function that
- * checks the arguments and calls the original in a second connection. */
+ * checks the arguments and calls the original in a second connection. A search also fails if the
+ * escapes of JSON text could hide a match. */
 #include "sql_private.h"
 
 #define PRODUCT_MAX 1000000000
@@ -57,11 +58,36 @@ static const struct guarded {
     const char *name;
     int arguments; /* -1: any number */
     const struct guard_limit *limit;
-} GUARDED[SQL_GUARDS] = {{"instr", 2, &GUARD_SEARCH},   {"replace", 3, &GUARD_SEARCH},
-                         {"trim", 2, &GUARD_SEARCH},    {"ltrim", 2, &GUARD_SEARCH},
-                         {"rtrim", 2, &GUARD_SEARCH},   {"glob", 2, &GUARD_SEARCH},
-                         {"like", 2, &GUARD_SEARCH},    {"like", 3, &GUARD_SEARCH},
-                         {"printf", -1, &GUARD_FORMAT}, {"format", -1, &GUARD_FORMAT}};
+    int pattern; /* of a search: the position of that argument, counting from 1 */
+} GUARDED[SQL_GUARDS] = {{"instr", 2, &GUARD_SEARCH, 2},   {"replace", 3, &GUARD_SEARCH, 2},
+                         {"trim", 2, &GUARD_SEARCH, 0},    {"ltrim", 2, &GUARD_SEARCH, 0},
+                         {"rtrim", 2, &GUARD_SEARCH, 0},   {"glob", 2, &GUARD_SEARCH, 1},
+                         {"like", 2, &GUARD_SEARCH, 1},    {"like", 3, &GUARD_SEARCH, 1},
+                         {"printf", -1, &GUARD_FORMAT, 0}, {"format", -1, &GUARD_FORMAT, 0}};
+
+/* Returns whether an object or array has an escape that may stand for a character of a pattern. */
+static bool guard_may_miss(sqlite3_value *subject, sqlite3_value *pattern)
+{
+    const char *at, *wanted;
+    bool is_ascii = true;
+
+    if (sqlite3_value_type(subject) != SQLITE_TEXT || sqlite3_value_type(pattern) != SQLITE_TEXT ||
+        !(at = (const char *)sqlite3_value_text(subject)) || (*at != '{' && *at != '[') ||
+        !(wanted = (const char *)sqlite3_value_text(pattern)))
+        return false;
+    for (const char *c = wanted; *c; c++)
+        is_ascii &= (uint8_t)*c < 0x80;
+    for (; (at = strchr(at, '\\')) && at[1]; at += 2) {
+        char digits[5] = {0};
+        long code = at[1] == '/' ? '/' : 0;
+
+        if ((at[1] | 0x20) == 'u') /* upper() makes it a U */
+            code = strtol(strncat(digits, at + 2, 4), NULL, 16);
+        if (code >= 0x80 ? !is_ascii : code >= ' ' && strchr(wanted, (int)code))
+            return true;
+    }
+    return false;
+}
 
 /* Prepares the call of the original function, unless the previous call had the same form. */
 static int guard_prepare(struct sql_guard *guard, const struct guarded *function, int count)
@@ -115,6 +141,13 @@ static void guard_call(sqlite3_context *context, int count, sqlite3_value **valu
         (void)sql_fail(engine->error, STATUS_TOO_LARGE, "%s in %s exceeds %d",
                        function->limit->what, function->name, function->limit->max);
         code = SQLITE_TOOBIG;
+    } else if (function->pattern &&
+               guard_may_miss(values[2 - function->pattern], values[function->pattern - 1])) {
+        sqlite3_result_error(context,
+                             "the statement searches JSON with escapes such as K\\u00f6ln, which "
+                             "the pattern would miss; search a field, or the values of json_tree",
+                             -1);
+        return;
     } else if (!engine->unguarded) {
         code = sqlite3_open_v2(":memory:", &engine->unguarded,
                                SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, engine->vfs_name);

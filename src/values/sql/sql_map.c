@@ -33,8 +33,8 @@ static bool mapping_summarize(struct mapping *mapping, const struct sql_part *pa
                               struct sql_rows *rows)
 {
     struct buffer *out = &mapping->map->output;
-    uint32_t counts[SQL_COUNTS] = {0}, seen_size = 2 * mapping->table.count, deferred = 0;
-    uint8_t seen[2 * SQL_COLUMNS_MAX] = {0};
+    uint32_t counts[SQL_COUNTS] = {0}, seen_size = 4 * mapping->table.count, deferred = 0;
+    uint8_t seen[4 * SQL_COLUMNS_MAX] = {0};
     bool is_ok = buffer_append(out, (uint8_t[]){STATUS_OK}, 1);
 
     for (uint32_t i = 0; i < count; i++) {
@@ -121,6 +121,7 @@ static bool mapping_evaluate(struct mapping *mapping)
     write_u32(&(struct writer){.data = out->data + count_at, .capacity = 4}, rows);
     out->data[4 * (COUNT_MIXED + 1)] = engine->has_mixed_types; /* the last byte of that count */
     out->data[4 * (COUNT_CODES + 1)] = engine->has_mixed_codes;
+    out->data[4 * (COUNT_WORDS + 1)] = engine->has_mixed_words;
     out->data[4 * (COUNT_ROUNDED + 1)] = engine->has_rounded;
     return is_ok;
 }

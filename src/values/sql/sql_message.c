@@ -217,8 +217,7 @@ static bool warn_of_absence(struct buffer *out, const struct sql_plan *plan,
     return true;
 }
 
-static bool warn_of_columns(struct buffer *out, const struct sql_plan *plan,
-                            const struct sql_table *table)
+static bool warn_of_columns(struct buffer *out, const struct sql_table *table)
 {
     array_each (const struct sql_column, column, table->columns, table->count) {
         const char *fault = NULL;
@@ -227,17 +226,9 @@ static bool warn_of_columns(struct buffer *out, const struct sql_plan *plan,
         if (column->seen & SEEN_ROUNDED)
             fault = "numbers of more than 17 digits, which are rounded; value -> '$.\"FIELD\"' is "
                     "their exact text";
-        else if ((column->seen & SEEN_ESCAPED) && (column->uses & USE_CHARACTERS))
-            fault = "JSON with escapes such as K\\u00f6ln, which is searched and grouped as it is "
-                    "written; ->> and json_each decode strings";
         else if ((column->seen & (SEEN_WORDS | SEEN_NUMBER | SEEN_STRINGS)) == SEEN_WORDS &&
                  (column->uses & USE_NUMBER) && !column->is_key && !column->is_numeric)
             fault = "only text, which equals no number";
-        else if ((column->seen & SEEN_NUMBER) && sql_column_meets_digits(plan, column) &&
-                 sql_tokens_find(plan->bound.first, plan->bound.end,
-                                 "group distinct limit union except intersect"))
-            fault = "numbers, which may be compared with text such as '25', and equal none; "
-                    "append + 0 to the text"; /* sql_compare.c sees only one column of an index */
         else
             continue;
         (void)snprintf(text, sizeof(text), "%s.%.64s has %s", table->name, column->name, fault);
@@ -265,9 +256,8 @@ bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, 
         [COUNT_SIBLINGS] = "with concurrent values, of which the newest was used",
         [COUNT_PLAIN] = "whose value is not a JSON object, so that all fields are NULL",
         [COUNT_UNLISTED] = "with fields for which SELECT * has no column; they are in `value`",
-        [COUNT_SHADOWED] = "with a field that has the name of a built-in column; to read it, write",
-        [COUNT_AMBIGUOUS] =
-            "with several fields for one column, whose names differ at most in case"};
+        [COUNT_SHADOWED] =
+            "with a field that has the name of a built-in column; to read it, write"};
     bool is_ok = buffer_append(out, "[", 1), is_rounded = engine->has_rounded;
 
     array_each (const struct sql_input, input, plan->inputs, plan->input_count) {
@@ -284,7 +274,7 @@ bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, 
             if (i != COUNT_SHADOWED || shadowed_put(plan, &input->table, text, sizeof(text)))
                 is_ok = warning_put(out, text);
         }
-        is_ok = is_ok && warn_of_columns(out, plan, &input->table);
+        is_ok = is_ok && warn_of_columns(out, &input->table);
     }
     if (is_ok && is_rounded)
         is_ok = warning_put(out, "a JSON function reads numbers of more than 17 digits, which are "

@@ -90,8 +90,10 @@ static unsigned fields_match(struct sql_extractor *x, struct slice name, struct 
             continue;
         }
         counts &= ~((unsigned)sql_is_declared(column) << COUNT_UNLISTED);
-        if (x->fields[i].size > 0)
-            counts |= (unsigned)column->is_needed << COUNT_AMBIGUOUS;
+        if (x->fields[i].size > 0 && column->is_needed && !slice_equal(x->fields[i], value)) {
+            column->seen |= SEEN_TWICE;
+            counts |= (unsigned)x->source->has_star << COUNT_UNLISTED;
+        }
         if (x->fields[i].size == 0 || slice_equal(field, name))
             x->fields[i] = value;
     }
@@ -145,7 +147,7 @@ static bool number_is_integer(struct slice text)
            !memchr(text.data, 'E', text.size);
 }
 
-struct sql_cell sql_number_cell(struct slice text, uint16_t *seen)
+struct sql_cell sql_number_cell(struct slice text, uint32_t *seen)
 {
     bool is_negative = text.data[0] == '-';
     uint64_t number = 0, most = (uint64_t)INT64_MAX + is_negative;
@@ -200,7 +202,7 @@ static struct sql_cell field_cell(struct sql_extractor *x, uint32_t index)
     struct slice text = x->fields[index];
     uint8_t first = text.size > 0 ? text.data[0] : 'n', *scratch = x->scratch.data;
     struct sql_cell number;
-    uint16_t seen = 0;
+    uint32_t seen = 0;
 
     if (first == '"')
         return string_cell(column, jsonscan_unquote(text, scratch),
@@ -282,7 +284,7 @@ static bool extractor_needs_contents(const struct sql_extractor *x, bool has_fie
 static bool document_put_cell(struct sql_extractor *x, struct sql_column *column,
                               struct sql_cell cell)
 {
-    uint16_t seen = sql_cell_seen(&cell);
+    uint32_t seen = sql_cell_seen(&cell);
 
     if (column->is_paired && (seen & (SEEN_NUMBER | SEEN_DIGITS | SEEN_OTHER_NUMBER))) {
         if (seen & SEEN_DIGITS)
@@ -499,7 +501,7 @@ struct blob *sql_extractor_end(struct sql_extractor *x)
     if (!x->source || x->status != STATUS_OK || x->rows == 0)
         return NULL;
     x->header.deferred_size = (uint32_t)x->deferred.size;
-    columns = blob_new(sizeof(x->header) + x->table->count * sizeof(uint16_t) + x->deferred.size +
+    columns = blob_new(sizeof(x->header) + x->table->count * sizeof(uint32_t) + x->deferred.size +
                        x->cells.size);
     if (!columns) {
         x->status = STATUS_TOO_LARGE;
@@ -508,7 +510,7 @@ struct blob *sql_extractor_end(struct sql_extractor *x)
     out = writer_over(columns->data, columns->size);
     write_bytes(&out, &x->header, sizeof(x->header));
     for (uint32_t i = 0; i < x->table->count; i++)
-        write_u16(&out, x->table->columns[i].seen);
+        write_u32(&out, x->table->columns[i].seen);
     write_bytes(&out, x->deferred.data, x->deferred.size);
     write_bytes(&out, x->cells.data, x->cells.size);
     return columns;

@@ -61,8 +61,8 @@ enum sql_column_state {
 /* What the documents have for a column. These bits are sent to other peers. */
 enum {
     SEEN_FIELD = 1,
-    SEEN_NUMBER = 2, /* this and the following only if the column is needed */
-    SEEN_TEXT = 4,
+    SEEN_NUMBER = 2,   /* this and the following only if the column is needed */
+    SEEN_TWICE = 4,    /* a document has different values for it, as in {"a":1,"A":2} */
     SEEN_DIGITS = 8,   /* text that jsonscan_is_decimal accepts */
     SEEN_IN_HASH = 16, /* such a string in a hash or map, whether it was converted or not */
     SEEN_WORDS = 32,   /* text that is neither empty nor a number */
@@ -76,6 +76,7 @@ enum {
     SEEN_AMOUNT = 8192,      /* SEEN_WORDS with digits and no letters, like $9, 25,50 or a date */
     SEEN_BLANK = 16384,      /* empty text */
     SEEN_IDENTIFIER = 32768, /* other SEEN_WORDS with a leading digit and no space, like 3fa9 */
+    SEEN_UNESCAPED = 65536,  /* an object or array without SEEN_ESCAPED that has a / or non-ASCII */
 };
 
 /* What a statement does with a column. */
@@ -100,7 +101,7 @@ enum {
     USE_PRESENCE = 131072,      /* counts it, or casts it to a number */
     USE_DEFAULT = 262144,       /* gives it a number as its default, as in coalesce(x, 0) */
     USE_NUMBER_RANGE = 524288, /* compares it by < or > with something that is certainly a number */
-    USE_ESCAPABLE = 1048576,   /* searches it for a character that JSON encoders may escape */
+    USE_OPEN_RANGE = 1048576,  /* the same with an expression of unknown type */
 };
 
 #define SEEN_STRINGS (SEEN_IN_HASH | SEEN_QUOTED)
@@ -119,7 +120,7 @@ struct sql_column {
     bool is_numeric; /* sql_rewrite.c gives each of its mentions the form that it needs */
     bool is_paired;  /* its numbers are pairs (sql_decimal.c); this requires `is_numeric` */
     bool is_checked; /* with `is_numeric`: a calculation with its other text fails */
-    uint16_t seen;
+    uint32_t seen;
     uint32_t uses;
 };
 
@@ -205,7 +206,7 @@ struct sql_cell sql_cell_of(sqlite3_value *value);
 /* Returns bytes as text if they are UTF-8, and otherwise as a blob. */
 struct sql_cell sql_cell_text(struct slice bytes);
 /* Returns the bits of `seen` that describe the type of a value. */
-uint16_t sql_cell_seen(const struct sql_cell *cell);
+uint32_t sql_cell_seen(const struct sql_cell *cell);
 /* Appends a value as JSON. */
 bool sql_cell_json(struct buffer *out, const struct sql_cell *cell);
 
@@ -230,18 +231,18 @@ bool sql_source_take(struct slice bytes, struct sql_source *source,
                      struct sql_table *table) MUST_USE;
 
 /* What a map counts. An output is a status u8. For STATUS_OK there follow: these counts as u32,
- * the u16 `seen` of each column of the source, the size u32 of the deferred keys and
+ * the u32 `seen` of each column of the source, the size u32 of the deferred keys and
  * those keys, the number of rows u32, and their cells. Otherwise a message follows. */
 enum sql_count {
     COUNT_DOCUMENTS,
-    COUNT_SIBLINGS,  /* documents with concurrent values */
-    COUNT_PLAIN,     /* values that are not JSON objects */
-    COUNT_UNLISTED,  /* documents with fields that are no columns */
-    COUNT_SHADOWED,  /* documents with a field that has the name of a needed built-in column */
-    COUNT_AMBIGUOUS, /* documents with two spellings of a needed column */
-    COUNT_MIXED,     /* maps that ended with `has_mixed_types` set in their engine */
-    COUNT_ROUNDED,   /* the same for `has_rounded` */
-    COUNT_CODES,     /* the same for `has_mixed_codes` */
+    COUNT_SIBLINGS, /* documents with concurrent values */
+    COUNT_PLAIN,    /* values that are not JSON objects */
+    COUNT_UNLISTED, /* documents with fields that are no columns */
+    COUNT_SHADOWED, /* documents with a field that has the name of a needed built-in column */
+    COUNT_MIXED,    /* maps that ended with `has_mixed_types` set in their engine */
+    COUNT_ROUNDED,  /* the same for `has_rounded` */
+    COUNT_CODES,    /* the same for `has_mixed_codes` */
+    COUNT_WORDS,    /* the same for `has_mixed_words` */
     SQL_COUNTS
 };
 
@@ -272,6 +273,7 @@ struct sql_engine {
     struct sql_document *documents[SQL_DOCUMENTS]; /* parsed JSON, most recently used first */
     bool has_mixed_types; /* a number was compared with a plain decimal, or a code of that value */
     bool has_mixed_codes; /* or with another code, an amount or a date */
+    bool has_mixed_words; /* or with any text that is no number */
     bool has_rounded;     /* a JSON function has returned a number without all of its digits */
     bool may_hash_groups; /* the statement that is being prepared needs its groups in no order */
     struct sql_table *observed; /* each of their columns that a statement names becomes needed */
@@ -367,7 +369,7 @@ bool sql_is_manifest(const struct crdt_value *value);
 
 /* --- sql_part.c */
 
-/* The beginning of the columns of a part. There follow: the u16 `seen` of each column,
+/* The beginning of the columns of a part. There follow: the u32 `seen` of each column,
  * the deferred keys, and the cells. */
 struct sql_part_header {
     uint64_t digest;
@@ -412,7 +414,7 @@ void sql_extractor_row(struct sql_extractor *extractor, struct slice name);
 struct blob *sql_extractor_end(struct sql_extractor *extractor);
 
 /* Converts a JSON number. Adds SEEN_ROUNDED and SEEN_HUGE to `seen` if it loses digits. */
-struct sql_cell sql_number_cell(struct slice number, uint16_t *seen);
+struct sql_cell sql_number_cell(struct slice number, uint32_t *seen);
 
 /* --- sql_read.c */
 
@@ -511,8 +513,6 @@ uint64_t sql_dialect_version(void);
 bool sql_dialect_has(const char *function);
 /* Fails if a statement has syntax that only newer versions of SQLite accept. */
 bool sql_dialect_check(const struct sql_text *text, struct sql_error *error) MUST_USE;
-/* Returns whether a statement converts to or from local time. */
-bool sql_dialect_uses_zone(const struct sql_text *text);
 
 /* --- sql_usage.c */
 
@@ -666,8 +666,6 @@ bool sql_check_types(struct sql_plan *plan, bool may_repeat, bool is_last_chance
 bool sql_check_result(const struct sql_plan *plan, const struct sql_engine *engine);
 /* Returns whether documents that were not read could decide if a column's empty text is NULL. */
 bool sql_blanks_are_in_doubt(const struct sql_table *table);
-/* Returns whether a column may be compared with another one that has numbers stored as text. */
-bool sql_column_meets_digits(const struct sql_plan *plan, const struct sql_column *column);
 /* Returns whether a built-in column hides a field, and the statement names only the column. */
 bool sql_column_hides_field(const struct sql_plan *plan, const struct sql_column *column);
 

@@ -186,7 +186,7 @@ bool sql_query_add(struct sql_query *base, struct slice output, struct slice *de
         input->counts[i] += read_u32(&in);
     for (uint32_t i = 0; i < input->table.count; i++)
         if (input->table.columns[i].state != COLUMN_IGNORED)
-            input->table.columns[i].seen |= read_u16(&in);
+            input->table.columns[i].seen |= read_u32(&in);
     *deferred = read_slice(&in, read_u32(&in));
     count = read_u32(&in);
     cells = read_slice(&in, reader_left(&in));
@@ -398,7 +398,7 @@ static void query_plan(struct query *query)
     struct sql_input *wanted;
 
     query->is_listing = query->engine.has_mixed_types = query->engine.has_rounded = false;
-    query->engine.has_mixed_codes = false;
+    query->engine.has_mixed_codes = query->engine.has_mixed_words = false;
     for (uint32_t i = 0; i < plan->input_count; i++)
         buffer_clear(&plan->inputs[i].cells, 0);
     if (sql_plan(plan, &query->engine, &query->base.columns, &wanted) == PLAN_FAILED)

@@ -41,7 +41,7 @@ enum wrap {
 struct mark {
     bool is_followed, is_done;    /* the token is a name that may have a value of the column */
     uint8_t opens, closes;        /* bits of enum wrap, before and after the token */
-    uint16_t refused;             /* the bits of `seen` for the "#plain" that closes here */
+    uint32_t refused;             /* the bits of `seen` for the "#plain" that closes here */
     bool needs_alias;             /* the name is a result column that "#plain" would rename */
     const struct sql_token *name; /* for the error messages of the functions that close here */
 };
@@ -120,7 +120,7 @@ static struct flow flow_at(const struct sql_token *name)
 }
 
 /* In the pass for JSON, makes the origin of a flow fail if it has one of these bits of `seen`. */
-static void flow_refuse(struct rewriter *rewriter, const struct flow *flow, uint16_t seen)
+static void flow_refuse(struct rewriter *rewriter, const struct flow *flow, uint32_t seen)
 {
     if (!rewriter->follows_json)
         return;

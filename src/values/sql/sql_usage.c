@@ -154,21 +154,15 @@ static unsigned usage_compared(const struct sql_token *other, bool is_equality)
     struct slice text = other->name;
     bool is_other = other->kind == TOKEN_STRING && ((text.size > 10 && text.data[10] == 'T') ||
                                                     (text.size > 4 && jsonscan_is_decimal(text)));
+    unsigned uses;
 
     if (sql_token_is(other, "strftime"))
         is_other = slice_equal(other[2].name, slice_text("%s")) ||
                    slice_has_prefix(other[2].name, slice_text("%Y-%m-%dT"));
-    return usage_operand(other, is_equality) | (is_other ? USE_OTHER_TIME : 0) |
+    uses = usage_operand(other, is_equality);
+    return uses | (is_other ? USE_OTHER_TIME : 0) |
+           (!is_equality && (uses & USE_EXPRESSION) ? USE_OPEN_RANGE : 0) |
            (!is_equality && sql_usage_is_number(other) ? USE_NUMBER_RANGE : 0);
-}
-
-/* Returns the use of a name that LIKE or GLOB matches with a pattern. */
-static unsigned usage_pattern(const struct sql_token *pattern)
-{
-    for (size_t i = 0; pattern->kind == TOKEN_STRING && i < pattern->name.size; i++)
-        if (pattern->name.data[i] >= 0x80 || memchr("/<>&", pattern->name.data[i], 4))
-            return USE_WORDS | USE_ESCAPABLE;
-    return USE_WORDS;
 }
 
 /* Returns whether the argument that follows `comma` is one that printf formats with %s. */
@@ -270,7 +264,7 @@ static unsigned usage_comparison(const struct sql_token *token, int step)
         return usage_compared(token, less == greater);
     }
     if (sql_token_is(token - 1, "like glob"))
-        return usage_pattern(token);
+        return USE_WORDS;
     do {
         token += sql_token_is(token, "( ,");
         token += sql_token_is(token, "- select");
@@ -693,7 +687,7 @@ static void usage_pass(struct sql_column *column, unsigned uses)
 {
     unsigned kept = USE_NUMBER | USE_EXPRESSION | USE_ORDER | USE_NEAR_TEXT | USE_ARITHMETIC |
                     USE_CHARACTERS | USE_UNKNOWN | USE_RETURNED | USE_EXTREME | USE_PRESENCE |
-                    USE_DEFAULT | USE_NUMBER_RANGE | USE_ESCAPABLE;
+                    USE_DEFAULT | USE_NUMBER_RANGE | USE_OPEN_RANGE;
 
     column->uses |= uses & (USE_EXPRESSION | USE_UNKNOWN) ? USE_INDIRECT : 0;
     usage_add(column,
@@ -779,7 +773,7 @@ static const struct sql_token *usage_skip_opaque(const struct sql_token *token)
 static unsigned mention_hides(const struct mention *mention)
 {
     const struct sql_token *open = mention->after[-1].open;
-    unsigned numeric = USE_NUMBER | USE_NUMBER_RANGE | USE_ARITHMETIC;
+    unsigned numeric = USE_NUMBER | USE_NUMBER_RANGE | USE_OPEN_RANGE | USE_ARITHMETIC;
 
     if (sql_token_is(mention->before, "(") &&
         sql_token_is(mention->before - 1, "typeof json_type json_valid json_each json_tree"))

@@ -347,8 +347,6 @@ TEST(test_words_among_json_numbers)
 
 TEST(test_a_join_of_numbers_with_numeric_strings)
 {
-    json_auto_t *result = NULL;
-
     sql_fixture_open(&fixture);
     for (unsigned i = 100; i < 160; i++) {
         char key[8], text[40];
@@ -362,8 +360,9 @@ TEST(test_a_join_of_numbers_with_numeric_strings)
            "compares a number with text");
     expect("SELECT count(*) FROM t a JOIN t b ON a.id = b.ref + 0", "[[60]]");
     expect("SELECT count(*) FROM t NATURAL JOIN (SELECT key FROM t)", "[[60]]");
-    result = sql_fixture_query(&fixture, "SELECT 1, id FROM t INTERSECT SELECT 1, ref FROM t");
-    assert_int_equal(json_array_size(json_object_get(result, "warnings")), 1);
+    expect("SELECT 1, id FROM t INTERSECT SELECT 1, ref FROM t", "compares a number with text");
+    expect("SELECT count(*) FROM (SELECT 1, id FROM t INTERSECT SELECT 1, ref + 0 FROM t)",
+           "[[60]]");
     sql_fixture_close(&fixture);
 }
 

@@ -117,8 +117,7 @@ TEST(test_empty_strings_and_odd_dates_agree)
     expect("(SELECT json_group_array(x) FROM (SELECT group_concat(value) OVER (ROWS 1 PRECEDING) x "
            "FROM json_each('[\"\",\"a\",\"\",\"b\"]')))",
            "[\"\",\",a\",\"a,\",\",b\"]");
-    expect("quote(date(-1e18, 'auto', 'local' || 'time'))", "NULL");
-    expect("datetime('2026-07-01 12:00', 'LOCAL' || 'TIME', 'u' || 'tc')", "2026-07-01 12:00:00");
+    expect("quote(date(-1e18, 'auto'))", "NULL");
 }
 
 TEST(test_json_that_only_later_versions_accept_is_refused)

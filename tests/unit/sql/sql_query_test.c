@@ -937,7 +937,7 @@ TEST(test_numbers_that_json_functions_round_get_warnings)
     sql_fixture_close(&fixture);
 }
 
-TEST(test_rounded_numbers_and_searches_of_escaped_json_get_warnings)
+TEST(test_rounded_numbers_and_escaped_json)
 {
     sql_fixture_open(&fixture);
     sql_fixture_put(&fixture, "t", "a", "{\"id\":-9223372036854775808,\"tags\":[\"\\\\u\"]}");
@@ -956,7 +956,15 @@ TEST(test_rounded_numbers_and_searches_of_escaped_json_get_warnings)
     expect("SELECT value -> '$.\"id\"' FROM t WHERE key = 'c'", "[['9223372036854775809']]");
     expect_refusal("SELECT key FROM t WHERE value LIKE '%ö%'", "JSON with escapes");
     expect("SELECT key FROM t WHERE value LIKE '%tags%' ORDER BY key", "[['a'],['c']]");
-    expect_warning("SELECT count(*) FROM t GROUP BY tags", "JSON with escapes");
+    expect_refusal("SELECT key FROM t WHERE upper(value) LIKE '%' || 'Ö%'", "JSON with escapes");
+    expect_refusal("SELECT key FROM t WHERE instr(value ->> 'tags', 'ö')", "JSON with escapes");
+    expect("SELECT count(*) FROM t WHERE value LIKE '%/%'", "[[0]]");
+    expect("SELECT count(DISTINCT tags) FROM t", "[[2]]");
+    expect("SELECT count(*) FROM t WHERE id > 0", "[[3]]");
+    expect_error("SELECT key FROM t WHERE id > 9223372036854775809", STATUS_BAD, "64 bits", "");
+    expect_error("SELECT key FROM t ORDER BY id", STATUS_BAD, "64 bits", "");
+    sql_fixture_put(&fixture, "t", "e", "{\"tags\":[\"ö\"]}");
+    expect_refusal("SELECT count(*) FROM t GROUP BY tags", "JSON with and without escapes");
     expect_field("SELECT tags FROM t WHERE tags ->> 0 LIKE 'ö' GROUP BY tags ->> 0", "warnings",
                  "[]");
     expect_field("SELECT upper(tags ->> 0) FROM t GROUP BY json_extract(tags, '$[0]')", "warnings",
@@ -1014,12 +1022,24 @@ TEST(test_equal_extremes_in_other_spellings_choose_the_same_row)
     sql_fixture_close(&fixture);
 }
 
-TEST(test_the_column_of_a_repeated_field_has_the_last_value)
+TEST(test_a_field_with_two_values_is_refused)
 {
     sql_fixture_open(&fixture);
-    sql_fixture_put(&fixture, "t", "a", "{\"N\":0,\"n\":1,\"n\":2}");
-    expect("SELECT n, value ->> 'n' FROM t", "[[2,1]]");
-    expect_warning("SELECT n FROM t", "several fields for one column");
+    sql_fixture_put(&fixture, "t", "a", "{\"N\":0,\"n\":1,\"M\":2,\"m\":2}");
+    expect_refusal("SELECT n FROM t", "two values in one document");
+    expect_refusal("SELECT * FROM t WHERE N = 0", "two values in one document");
+    expect("SELECT m, value ->> 'n', value ->> 'N' FROM t", "[[2,1,0]]");
+    assert_true(has_column("SELECT * FROM t", "value"));
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_a_range_between_words_and_numbers_is_refused)
+{
+    open_users();
+    expect_refusal("SELECT key FROM users WHERE city > age", "compared with numbers");
+    expect_refusal("SELECT key FROM users WHERE city > (SELECT max(age) FROM users)",
+                   "compared with numbers");
+    expect_warning("SELECT a.key FROM users a, users b WHERE a.city > b.city AND a.age > 1", NULL);
     sql_fixture_close(&fixture);
 }
 
@@ -1171,19 +1191,12 @@ TEST(test_warnings_follow_the_columns_of_a_with_clause_and_ignore_types)
 
 /* --- the same results at every peer */
 
-TEST(test_local_time_is_utc)
+TEST(test_local_time_is_refused)
 {
-    static const char STATEMENT[] =
-        "SELECT time('2026-03-01 20:00', 'local' || 'time'), time('2026-03-01 20:00', 'u' || 'tc')";
-
     sql_fixture_open(&fixture);
-    setenv("TZ", "JST-9", 1);
-    tzset();
-    expect(STATEMENT, "[['20:00:00','20:00:00']]");
     expect_refusal("SELECT time('now', 'localtime')", "write an offset");
     expect_refusal("SELECT time('20:00', 'UTC')", "write an offset");
-    unsetenv("TZ");
-    tzset();
+    expect_refusal("SELECT strftime('%H', '20:00', 'local' || 'time')", "write an offset");
     sql_fixture_close(&fixture);
 }
 
