@@ -597,14 +597,15 @@ static json_t *proxy_json_shown(const struct route_tree *tree,
     return object;
 }
 
-/* Shows the record that the request would have stored. */
-static void proxy_dry_run_reply(struct edge_answer *answer)
+/* Shows the record of the request, which the catalog does not have, or no longer has. */
+static void proxy_record_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct buffer *record = &answer->slot->base.body;
     struct catalog_instance instance = {.id = answer->slot->key};
     bool is_valid = service_read(slice_of(record->data, record->size), &instance.service);
 
-    edge_json_reply(answer, 200, NULL, is_valid ? proxy_json(&instance, true) : NULL);
+    edge_json_reply(answer, result && result->is_created ? 201 : 200, result,
+                    is_valid ? proxy_json(&instance, true) : NULL);
 }
 
 void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
@@ -612,12 +613,15 @@ void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
     const struct catalog *catalog = answer->edge->config.catalog;
     const struct catalog_instance *instance =
         catalog ? catalog_find(catalog, ROUTE_HOME, answer->slot->key) : NULL;
+    bool is_change = !(answer->slot->route->methods & EDGE_SAFE);
+    struct slice written = buffer_slice(&answer->slot->base.body);
     struct edge_fault fault;
 
-    if (instance && instance->flags & SERVICE_GONE)
+    if (instance &&
+        (instance->flags & SERVICE_GONE || (is_change && !slice_equal(instance->record, written))))
         instance = NULL;
     if (answer->slot->is_dry_run) {
-        proxy_dry_run_reply(answer);
+        proxy_record_reply(answer, NULL);
     } else if (result->status != STATUS_OK && result->status != STATUS_MISSING) {
         edge_fault_of_result(&fault, result);
         if (result->status == STATUS_FULL)
@@ -633,7 +637,9 @@ void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
         edge_json_reply(answer, result->is_created ? 201 : 200, result,
                         tree ? proxy_json_shown(tree, instance, answer->slot->has_values) : NULL);
         free(tree);
-    } else if (result->status == STATUS_MISSING || answer->slot->route->methods & EDGE_SAFE) {
+    } else if (is_change && written.size > 0) {
+        proxy_record_reply(answer, result);
+    } else if (result->status == STATUS_MISSING || !is_change) {
         edge_answer_problem(answer, result, PROBLEM_NOT_FOUND, "there is no route with this id",
                             "`GET /v1/routes` lists all routes");
     } else {

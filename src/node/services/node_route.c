@@ -5,16 +5,22 @@
  *
  * In an exchange, this peer sends its version of the route to the reachable members of its cell,
  * and merges theirs. The first one reveals that a patch was derived from an old version. The second
- * one reveals that a concurrent change has won. A member that is silent delays the change, but does
- * not prevent it, so routes can be changed on either side of a network partition. */
+ * one reveals that a concurrent patch has overwritten this change. A member that is silent delays
+ * the change, but does not prevent it, so routes can be changed on both sides of a partition.
+ *
+ *   message   id size u16 | id | entry size u32 | entry | n x (base u64 | timestamp u64)
+ *
+ * The pairs describe the sender's patches in progress. Each has overwritten, without seeing it, any
+ * change whose timestamp is between the two. */
 #include "node_service_impl.h"
 
 #define EXCHANGE_US INSTANT_MS(500) /* how long a silent member is awaited */
 
 struct task_route {
     struct node_broadcast broadcast;
-    instant deadline; /* of the request; an exchange shortens that of the task */
-    uint64_t stamp;   /* of this task's write; 0 before it */
+    instant deadline;     /* of the request; an exchange shortens that of the task */
+    uint64_t base, stamp; /* of the version that it has replaced, and of its own; 0 before that */
+    bool is_overwritten;
 };
 #define ROUTE(task) TASK_STATE(task, struct task_route)
 
@@ -22,31 +28,56 @@ static void route_exchanged(struct node *node, struct node_task *task);
 static const struct broadcast_kind route_exchange_kind = {.wait_us = EXCHANGE_US,
                                                           .finish = route_exchanged};
 
-/* Returns a question or a reply: the id of a route, and this peer's entry for it, if it has one. */
+static bool route_has_written(const struct node_task *task, struct slice id)
+{
+    return task->id != 0 && task->op.kind == OP_SERVICE && task->op.service.step == SERVICE_ROUTE &&
+           ROUTE(task)->stamp != 0 && slice_equal(task->op.service.id, id);
+}
+
+/* Returns a question or a reply. */
 static struct message route_message(struct node *node, struct slice id)
 {
     const struct catalog_instance *known = catalog_find(node->catalog, ROUTE_HOME, id);
     struct slice entry =
         known ? node_replicated_message(node, SUBSYSTEM_SERVICES, known).entry.body : SLICE_NONE;
-    struct writer out = effects_writer(node->fx, 2 + id.size + entry.size);
+    struct writer out =
+        effects_writer(node->fx, 6 + id.size + entry.size + 16u * pool_used(&node->tasks));
 
     write_sized16(&out, id);
-    write_slice(&out, entry);
+    write_sized32(&out, entry);
+    pool_each (const struct node_task, task, &node->tasks) {
+        if (route_has_written(task, id) && task->op.service.known_change) {
+            write_u64(&out, ROUTE(task)->base);
+            write_u64(&out, ROUTE(task)->stamp);
+        }
+    }
     return (struct message){
         .kind = MESSAGE_ENTRY,
         .entry = {.list = slice_text(SERVICE_LIST_PREFIX), .body = writer_done(&out)}};
 }
 
+static void route_note_patch(struct node *node, struct slice id, uint64_t base, uint64_t stamp)
+{
+    pool_each (struct node_task, task, &node->tasks)
+        if (route_has_written(task, id) && base < ROUTE(task)->stamp && ROUTE(task)->stamp < stamp)
+            ROUTE(task)->is_overwritten = true;
+}
+
 void node_route_poll(struct node *node, uint64_t peer, const struct frame *frame, struct slice body)
 {
     struct reader in = reader_over(body);
-    struct slice id = read_slice(&in, read_u16(&in));
+    struct slice id = read_slice(&in, read_u16(&in)), entry = read_slice(&in, read_u32(&in));
     struct node_task *task;
 
     if (in.is_bad)
         return;
-    if (reader_left(&in) > 0)
-        node_services_merge(node, peer, read_slice(&in, reader_left(&in)));
+    if (entry.size > 0)
+        node_services_merge(node, peer, entry);
+    while (reader_left(&in) >= 16) {
+        uint64_t base = read_u64(&in);
+
+        route_note_patch(node, id, base, read_u64(&in));
+    }
     if (!(frame->flags & FRAME_REPLY)) {
         const struct message reply = route_message(node, id);
 
@@ -75,12 +106,12 @@ static void route_stored(struct node *node, struct node_task *task, enum status 
 }
 
 /* Writes the route. If that succeeds, route_stored is called once it is durable. */
-static enum status route_write_entry(struct node *node, struct node_task *task,
-                                     const struct catalog_instance *known)
+static enum status route_write_entry(struct node *node, struct node_task *task)
 {
     static const struct task_handlers handlers = {.stored = route_stored,
                                                   .expired = node_services_expired};
     const struct op_service *service = &task->op.service;
+    const struct catalog_instance *known = catalog_find(node->catalog, ROUTE_HOME, service->id);
     struct message_service change = {.id = service->id, .record = service->record};
     bool is_missing = !known || known->flags & SERVICE_GONE;
     enum status status;
@@ -89,6 +120,8 @@ static enum status route_write_entry(struct node *node, struct node_task *task,
         return STATUS_PRECONDITION;
     if (!service->is_enabled && is_missing)
         return STATUS_MISSING;
+    ROUTE(task)->base = known ? known->stamp : 0;
+    ROUTE(task)->is_overwritten = false;
     if (!service->is_enabled)
         change = node_service_message(known);
     change.home = ROUTE_HOME;
@@ -102,31 +135,21 @@ static enum status route_write_entry(struct node *node, struct node_task *task,
     return status;
 }
 
-/* Returns whether the route is as the task has written it, perhaps through an equal change. */
-static bool route_is_written(const struct node_task *task, const struct catalog_instance *known)
-{
-    const struct op_service *service = &task->op.service;
-
-    if (ROUTE(task)->stamp == 0)
-        return false;
-    if (!known || known->flags & SERVICE_GONE)
-        return !service->is_enabled;
-    return service->is_enabled && slice_equal(known->record, service->record);
-}
-
-/* A change that has lost is written again. A patch then fails, because its base is outdated. */
+/* A change that was overwritten is written again. A patch then fails, because its base is old. */
 static void route_exchanged(struct node *node, struct node_task *task)
 {
-    const struct catalog_instance *known =
-        catalog_find(node->catalog, ROUTE_HOME, task->op.service.id);
+    /* After a stall of this peer, the replies may be waiting to be read. */
+    bool has_stalled = node->now >= task->deadline + EXCHANGE_US / 5;
     enum status status;
 
     task->deadline = ROUTE(task)->deadline;
-    if (route_is_written(task, known))
+    if (ROUTE(task)->stamp != 0 && !ROUTE(task)->is_overwritten && !has_stalled)
         node_services_stored(node, task, STATUS_OK);
     else if (node->now >= task->deadline)
         node_services_stored(node, task, STATUS_DEADLINE);
-    else if ((status = route_write_entry(node, task, known)) != STATUS_OK)
+    else if (has_stalled)
+        route_exchange(node, task);
+    else if ((status = route_write_entry(node, task)) != STATUS_OK)
         node_services_stored(node, task, status);
 }
 

@@ -61,7 +61,7 @@ TEST(test_of_two_concurrent_patches_only_the_one_that_stays_succeeds)
         second = route_ask(net, 1, "b", true);
         net_run(net, 100);
         assert_true(has_succeeded(net, route_has(net, 2, "a") ? first : second));
-        assert_true(is_derived || has_succeeded(net, first) != has_succeeded(net, second));
+        assert_int_equal(has_succeeded(net, first) + has_succeeded(net, second), 1 + is_derived);
         net_delete(net);
     }
 }
@@ -73,7 +73,7 @@ TEST(test_concurrent_replacements_all_succeed)
     ticket requests[3];
 
     for (unsigned i = 0; i < 3; i++)
-        requests[i] = route_ask(net, i, services[i], false);
+        requests[i] = route_ask(net, i / 2, services[i], false);
     net_run(net, 100);
     for (unsigned i = 0; i < 3; i++) {
         assert_true(has_succeeded(net, requests[i]));
