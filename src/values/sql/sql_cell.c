@@ -4,8 +4,10 @@
  *   shape    sql_dialect_version u64 | has star u8 | length u16 | prefix
  *            | n x (flags u8 | length u16 | column name) */
 #include <sodium.h>
+#include <math.h>
 #include <stdio.h>
 
+#include "field.h"
 #include "sql_private.h"
 #include "text.h"
 
@@ -90,19 +92,28 @@ struct sql_cell sql_cell_text(struct slice bytes)
                              .bytes = bytes};
 }
 
-/* Returns the bit of `seen` that describes how JSON text writes the characters that some encoders
- * escape, or 0 if it has none. */
-static uint32_t cell_escapes_seen(struct slice text)
+static uint32_t escape_kind(uint64_t code)
 {
-    const uint8_t *at = text.data, *last = at + text.size - 1;
-    uint8_t bits = 0;
+    return code >= 0x80 ? 1 : code == '/' ? 2 : code == '<' || code == '>' || code == '&' ? 4 : 0;
+}
 
-    for (; at < last && (at = memchr(at, '\\', (size_t)(last - at))); at += 2)
-        if (at[1] == 'u' || at[1] == '/')
-            return SEEN_ESCAPED;
-    for (size_t i = 0; i < text.size; i++)
-        bits |= text.data[i];
-    return bits >= 0x80 || memchr(text.data, '/', text.size) ? SEEN_UNESCAPED : 0;
+uint32_t sql_escapes_seen(struct slice text)
+{
+    uint32_t escaped = 0, unescaped = 0;
+
+    for (size_t i = 0; i < text.size; i++) {
+        uint64_t code = text.data[i];
+
+        if (code != '\\' || ++i == text.size) {
+            unescaped |= escape_kind(code);
+            continue;
+        }
+        code = text.data[i];
+        if ((code | 0x20) == 'u' && text.size - i > 4) /* upper() makes it a U */
+            (void)field_hex(slice_of(text.data + i + 1, 4), &code);
+        escaped |= escape_kind(code);
+    }
+    return escaped * SEEN_ESCAPED | unescaped * SEEN_UNESCAPED;
 }
 
 static bool cell_is_amount(struct slice text)
@@ -138,12 +149,11 @@ uint32_t sql_cell_seen(const struct sql_cell *cell)
         return SEEN_NUMBER;
     if (jsonscan_is_decimal(text))
         return SEEN_DIGITS;
-    if (text.data[0] == '[' || text.data[0] == '{')
-        return SEEN_WORDS | cell_escapes_seen(text);
     /* Most text begins with a letter, and this runs for every row. */
     if (text.data[0] > '9' || !sql_is_number(text))
         return SEEN_WORDS | cell_words_seen(text);
-    return SEEN_OTHER_NUMBER | (text.data[0] == '0' ? SEEN_CODE : 0);
+    return SEEN_OTHER_NUMBER | (text.data[0] == '0' ? SEEN_CODE : 0) |
+           (text.size > 18 && fabs(sql_real(text)) >= 0x1p63 ? SEEN_HUGE_TEXT : 0);
 }
 
 /* Writes the shortest of 15 to 17 digits that read as the same number, so that a field comes back

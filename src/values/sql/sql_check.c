@@ -269,6 +269,32 @@ static bool plan_mentions(const struct sql_plan *plan, const char *name)
            sql_tokens_name(plan->given_reduce.first, plan->given_reduce.end, slice_text(name));
 }
 
+/* Returns whether a statement compares or groups JSON text in which only some have escapes. */
+static bool column_has_two_spellings(const struct sql_text *text, const struct sql_column *column)
+{
+    if ((column->uses & USE_CHARACTERS) && sql_escapes_differ(column->seen, column->seen) &&
+        sql_tokens_find(text->first, text->end,
+                        "group partition distinct join union except intersect"))
+        return true;
+    for (const struct sql_token *token = text->first;
+         (column->uses & (USE_WORDS | USE_EXPRESSION)) && token < text->end; token++)
+        if (token->kind == TOKEN_STRING &&
+            (sql_token_is_json(token) ||
+             (token->open && sql_token_is(token->open - 1, "json_array json_object"))) &&
+            sql_escapes_differ(column->seen, sql_escapes_seen(token->name)))
+            return true;
+    return false;
+}
+
+static bool text_has_huge_integer(const struct sql_text *text)
+{
+    for (const struct sql_token *token = text->first; token < text->end; token++)
+        if (token->kind == TOKEN_NUMBER && sql_real(token->text) > 0x1p63 &&
+            strspn((const char *)token->text.data, "0123456789") == token->text.size)
+            return true;
+    return false;
+}
+
 /* Returns what a column has and what to write instead, if the statement misreads its values. */
 static const char *column_fault(const struct sql_plan *plan, const struct sql_column *column,
                                 bool is_checked, bool has_mixed_words)
@@ -289,25 +315,22 @@ static const char *column_fault(const struct sql_plan *plan, const struct sql_co
     if ((column->seen & SEEN_WORDS) && (column->uses & TAKES_AS_NUMBER) && !is_checked)
         return "text that is not a plain number, and this statement would take it for one; CAST it "
                "AS numeric to use its leading digits";
-    if ((column->seen & SEEN_ESCAPED) && (column->seen & SEEN_UNESCAPED) &&
-        (column->uses & USE_CHARACTERS) && strcasecmp(column->name, "value") != 0 &&
-        sql_tokens_find(plan->bound.first, plan->bound.end,
-                        "group partition distinct join union except intersect"))
-        return "JSON with and without escapes such as K\\u00f6ln, so equal values have different "
-               "text; use their parts with ->>, or value -> 'FIELD' for the text as it is";
+    if (column_has_two_spellings(&plan->bound, column))
+        return "JSON that is compared with and without escapes such as K\\u00f6ln, so equal values "
+               "have different text; compare their parts, with ->> or json_each";
+    if ((column->seen & (SEEN_HUGE | SEEN_HUGE_TEXT)) && (column->uses & USE_PRESENCE) &&
+        sql_tokens_find(plan->bound.first, plan->bound.end, "int integer bigint"))
+        return "numbers that do not fit into 64 bits, which CAST would change";
+    if ((column->seen & (SEEN_HUGE | SEEN_HUGE_TEXT)) && text_has_huge_integer(&plan->bound))
+        return "long numbers, and the statement has an integer beyond 64 bits, which would be "
+               "rounded; compare FIELD || '' with its digits in quotes, or append .0 to round it";
     if ((column->seen & SEEN_TWICE) && plan_mentions(plan, column->name))
         return "two values in one document, whose field names differ at most in case; "
                "value ->> 'FIELD' reads the first with that exact name";
-    /* sql_compare.c sees only the first column of a temporary index. */
-    if ((column->seen & SEEN_NUMBER) && column_meets_digits(plan, column) &&
-        sql_tokens_find(plan->bound.first, plan->bound.end,
-                        "group distinct limit union except intersect"))
-        return "numbers, and the statement compares a number with text such as '25', which equals "
-               "no "
-               "number; append + 0 to the text";
-    if ((column->seen & (SEEN_WORDS | SEEN_NUMBER)) == SEEN_WORDS && !column->is_key &&
-        (column->uses & USE_OPEN_RANGE) && has_mixed_words)
-        return "words, but is compared with numbers, which equal no text, and are less than any";
+    if (!(column->seen & SEEN_NUMBER) != !(column->seen & SEEN_WORDS) &&
+        !(column->seen & SEEN_AMOUNT) && (column->uses & USE_OPEN_RANGE) && has_mixed_words)
+        return "a range in which words meet numbers, which equal no text, and are less than any; "
+               "CAST the words AS numeric, or append || '' to the numbers";
     if ((column->uses & USE_OTHER_TIME) &&
         (strcasecmp(column->name, "modified") == 0 || strcasecmp(column->name, "expires") == 0))
         return "times such as '2026-01-31 08:00:00.000', which are compared as text; convert the "

@@ -48,18 +48,36 @@ __attribute__((used)) int __wrap_sqlite3MemCompare(sqlite3_value *a, sqlite3_val
     return __real_sqlite3MemCompare(a, b, collation);
 }
 
-/* Examines the first field of a record (https://www.sqlite.org/fileformat.html#record_format), if
- * the size of the header and the field's serial type have one byte each. */
+/* Reads one of SQLite's varints, which are big-endian. */
+static uint64_t record_varint(struct reader *in)
+{
+    uint64_t number = 0;
+    uint8_t byte;
+
+    do
+        number = number << 7 | ((byte = read_u8(in)) & 127);
+    while (byte >= 128);
+    return number;
+}
+
+/* Examines the fields of a record (https://www.sqlite.org/fileformat.html#record_format). */
 static int compare_record(int size, const void *record, struct vdbe_key *key)
 {
-    const uint8_t *bytes = record;
-    int type = sqlite3_value_type(key->first);
-    unsigned serial = size > 1 && bytes[0] < 128 && bytes[1] < 128 ? bytes[1] : 0;
+    static const uint8_t SIZES[12] = {0, 1, 2, 3, 4, 6, 8, 8};
+    struct reader header = reader_over(slice_of(record, (size_t)size)), body = header;
 
-    if (type == SQLITE_TEXT && serial >= 1 && serial <= 9)
-        compare_notice(key->first, value_text(key->first));
-    else if (type_is_number(type) && serial >= 13 && serial % 2 == 1)
-        compare_notice(key->first, slice_of(bytes + bytes[0], (serial - 13) / 2));
+    header.size = read_slice(&body, record_varint(&header)).size;
+    for (unsigned i = 0; i < key->count && header.at < header.size; i++) {
+        sqlite3_value *field = (sqlite3_value *)&key->fields[i];
+        uint64_t serial = record_varint(&header);
+        struct slice bytes = read_slice(&body, serial < 12 ? SIZES[serial] : (serial - 12) / 2);
+        int type = sqlite3_value_type(field);
+
+        if (type == SQLITE_TEXT && serial >= 1 && serial <= 9)
+            compare_notice(field, value_text(field));
+        else if (type_is_number(type) && serial >= 13 && serial % 2 == 1)
+            compare_notice(field, bytes);
+    }
     return __real_sqlite3VdbeFindCompare(key)(size, record, key);
 }
 

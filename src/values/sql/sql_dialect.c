@@ -9,7 +9,7 @@
 #include "hash.h"
 #include "sql_sqlite.h"
 
-#define DIALECT_REVISION 7u /* raise it whenever the same map can give another output */
+#define DIALECT_REVISION 8u /* raise it whenever the same map can give another output */
 
 uint64_t sql_dialect_version(void)
 {

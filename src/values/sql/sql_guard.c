@@ -65,28 +65,16 @@ static const struct guarded {
                          {"like", 2, &GUARD_SEARCH, 1},    {"like", 3, &GUARD_SEARCH, 1},
                          {"printf", -1, &GUARD_FORMAT, 0}, {"format", -1, &GUARD_FORMAT, 0}};
 
-/* Returns whether an object or array has an escape that may stand for a character of a pattern. */
+/* Returns whether JSON text has an escape that may stand for a character of a pattern. */
 static bool guard_may_miss(sqlite3_value *subject, sqlite3_value *pattern)
 {
-    const char *at, *wanted;
-    bool is_ascii = true;
+    struct sql_cell text = sql_cell_of(subject), wanted = sql_cell_of(pattern);
 
-    if (sqlite3_value_type(subject) != SQLITE_TEXT || sqlite3_value_type(pattern) != SQLITE_TEXT ||
-        !(at = (const char *)sqlite3_value_text(subject)) || (*at != '{' && *at != '[') ||
-        !(wanted = (const char *)sqlite3_value_text(pattern)))
-        return false;
-    for (const char *c = wanted; *c; c++)
-        is_ascii &= (uint8_t)*c < 0x80;
-    for (; (at = strchr(at, '\\')) && at[1]; at += 2) {
-        char digits[5] = {0};
-        long code = at[1] == '/' ? '/' : 0;
-
-        if ((at[1] | 0x20) == 'u') /* upper() makes it a U */
-            code = strtol(strncat(digits, at + 2, 4), NULL, 16);
-        if (code >= 0x80 ? !is_ascii : code >= ' ' && strchr(wanted, (int)code))
-            return true;
-    }
-    return false;
+    return text.type == SQLITE_TEXT && wanted.type == SQLITE_TEXT && text.bytes.size > 0 &&
+           memchr("{[\"", text.bytes.data[0], 3) &&
+           memchr(text.bytes.data, '\\', text.bytes.size) &&
+           sql_escapes_differ(sql_escapes_seen(text.bytes) % SEEN_UNESCAPED,
+                              sql_escapes_seen(wanted.bytes));
 }
 
 /* Prepares the call of the original function, unless the previous call had the same form. */
@@ -143,10 +131,11 @@ static void guard_call(sqlite3_context *context, int count, sqlite3_value **valu
         code = SQLITE_TOOBIG;
     } else if (function->pattern &&
                guard_may_miss(values[2 - function->pattern], values[function->pattern - 1])) {
-        sqlite3_result_error(context,
-                             "the statement searches JSON with escapes such as K\\u00f6ln, which "
-                             "the pattern would miss; search a field, or the values of json_tree",
-                             -1);
+        sqlite3_result_error(
+            context,
+            "the statement searches JSON with escapes such as K\\u00f6ln, which "
+            "the pattern would miss; search a string field, or the column atom of json_tree",
+            -1);
         return;
     } else if (!engine->unguarded) {
         code = sqlite3_open_v2(":memory:", &engine->unguarded,

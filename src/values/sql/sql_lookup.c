@@ -75,6 +75,8 @@ static void lookup_column(struct sql_input *input, const struct sql_column *colu
         write_u8(&out, text_lower(field.data[i]));
     write_u16(&out, 0);
     for (; count > 0; count--, literal = literal_end(literal) + 1) {
+        if (sql_token_is_json(literal) && sql_escapes_seen(literal->name) != 0)
+            return; /* the index would not find its other spellings */
         write_u64(&out, lookup_hash(literal));
         if (literal_is_long(literal))
             write_u64(&out, sql_index_number(sql_real(literal->name)));

@@ -207,8 +207,10 @@ static struct sql_cell field_cell(struct sql_extractor *x, uint32_t index)
     if (first == '"')
         return string_cell(column, jsonscan_unquote(text, scratch),
                            x->winner.kind == CRDT_MAP || x->winner.kind == CRDT_REDIS);
-    if (first == '{' || first == '[')
+    if (first == '{' || first == '[') {
+        column->seen |= sql_escapes_seen(text);
         return sql_cell_text(slice_of(scratch, jsonscan_minify(text, scratch)));
+    }
     if (first == 'n')
         return (struct sql_cell){.type = SQLITE_NULL};
     if (first == 't' || first == 'f')

@@ -69,15 +69,25 @@ enum {
     SEEN_LOSSY = 64,   /* a converted string that cannot be recovered from its number, like 1.10 */
     SEEN_OTHER_NUMBER = 128, /* text that is a number but no such decimal, like 007, +5 or .5 */
     SEEN_ROUNDED = 256,      /* a number that has lost digits in its conversion to a real */
-    SEEN_ESCAPED = 512,      /* an object or array with \u or \/ in its text */
+    SEEN_HUGE_TEXT = 512,    /* SEEN_OTHER_NUMBER that does not fit into 64 bits */
     SEEN_QUOTED = 1024,      /* as SEEN_IN_HASH, but a string of JSON or a whole value */
     SEEN_CODE = 2048,        /* SEEN_OTHER_NUMBER with a leading zero, like 007 */
     SEEN_HUGE = 4096,        /* an integer beyond 64 bits that was converted to a real */
     SEEN_AMOUNT = 8192,      /* SEEN_WORDS with digits and no letters, like $9, 25,50 or a date */
     SEEN_BLANK = 16384,      /* empty text */
     SEEN_IDENTIFIER = 32768, /* other SEEN_WORDS with a leading digit and no space, like 3fa9 */
-    SEEN_UNESCAPED = 65536,  /* an object or array without SEEN_ESCAPED that has a / or non-ASCII */
+    /* Encoders differ in whether they escape non-ASCII characters, the slash, and < > &. Three bits
+     * from each of these on say which of those kinds an object or array in a field has in that
+     * form. */
+    SEEN_ESCAPED = 1 << 16,
+    SEEN_UNESCAPED = 1 << 19,
 };
+
+/* Returns whether some kind of character has been seen both with and without an escape. */
+static inline bool sql_escapes_differ(uint32_t a, uint32_t b)
+{
+    return ((a / SEEN_ESCAPED & b / SEEN_UNESCAPED) | (b / SEEN_ESCAPED & a / SEEN_UNESCAPED)) & 7;
+}
 
 /* What a statement does with a column. */
 enum {
@@ -207,6 +217,8 @@ struct sql_cell sql_cell_of(sqlite3_value *value);
 struct sql_cell sql_cell_text(struct slice bytes);
 /* Returns the bits of `seen` that describe the type of a value. */
 uint32_t sql_cell_seen(const struct sql_cell *cell);
+/* Returns the bits from SEEN_ESCAPED on that describe some text. */
+uint32_t sql_escapes_seen(struct slice text);
 /* Appends a value as JSON. */
 bool sql_cell_json(struct buffer *out, const struct sql_cell *cell);
 
@@ -497,6 +509,12 @@ const struct sql_token *sql_tokens_find(const struct sql_token *from, const stru
 /* Returns the first of these tokens that is the name, or NULL. */
 const struct sql_token *sql_tokens_name(const struct sql_token *from, const struct sql_token *to,
                                         struct slice name);
+/* Returns whether a token is a string that begins like a JSON object or array. */
+static inline bool sql_token_is_json(const struct sql_token *token)
+{
+    return token->kind == TOKEN_STRING && token->name.size > 0 &&
+           (token->name.data[0] == '{' || token->name.data[0] == '[');
+}
 /* Returns whether the token stands for all columns. */
 bool sql_token_is_star(const struct sql_token *token);
 /* Returns whether a name of a valid statement is that of a table. */

@@ -12,7 +12,7 @@
 #error "Gossamer uses private parts of SQLite, and needs a version from 3.40 to 3.46"
 #endif
 
-/* The first members of Mem (vdbeInt.h). */
+/* Mem (vdbeInt.h). */
 struct vdbe_value {
     int64_t number;
     char *text;
@@ -20,12 +20,19 @@ struct vdbe_value {
     uint16_t flags;
     uint8_t encoding, subtype;
     sqlite3 *db;
+    int buffer_size;
+    uint32_t temporary;
+    char *buffer;
+    void (*release)(void *);
 };
 
 /* The first members of UnpackedRecord (sqliteInt.h). */
 struct vdbe_key {
     void *info;
-    sqlite3_value *first;
+    struct vdbe_value *fields;
+    int64_t cached;
+    int cached_size;
+    uint16_t count;
 };
 
 /* The first members of FuncDef (sqliteInt.h). */

@@ -361,6 +361,8 @@ TEST(test_a_join_of_numbers_with_numeric_strings)
     expect("SELECT count(*) FROM t a JOIN t b ON a.id = b.ref + 0", "[[60]]");
     expect("SELECT count(*) FROM t NATURAL JOIN (SELECT key FROM t)", "[[60]]");
     expect("SELECT 1, id FROM t INTERSECT SELECT 1, ref FROM t", "compares a number with text");
+    expect("SELECT count(*) FROM (SELECT key, ref, id FROM t UNION SELECT key, ref, id FROM t)",
+           "[[60]]");
     expect("SELECT count(*) FROM (SELECT 1, id FROM t INTERSECT SELECT 1, ref + 0 FROM t)",
            "[[60]]");
     sql_fixture_close(&fixture);

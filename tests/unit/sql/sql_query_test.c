@@ -963,8 +963,16 @@ TEST(test_rounded_numbers_and_escaped_json)
     expect("SELECT count(*) FROM t WHERE id > 0", "[[3]]");
     expect_error("SELECT key FROM t WHERE id > 9223372036854775809", STATUS_BAD, "64 bits", "");
     expect_error("SELECT key FROM t ORDER BY id", STATUS_BAD, "64 bits", "");
+    expect_refusal("SELECT CAST(id AS integer) FROM t", "64 bits");
+    expect_refusal("SELECT key FROM t WHERE id + 0 = 18446744073709551617", "64 bits");
+    expect_refusal("SELECT key FROM t WHERE tags -> 0 LIKE '%ö%'", "JSON with escapes");
+    expect_refusal("SELECT key FROM t WHERE tags = '[\"ö\"]'", "with and without escapes");
+    expect_refusal("SELECT key FROM t WHERE tags = json_array('ö')", "with and without escapes");
+    expect("SELECT t.key FROM t, json_tree(t.tags) WHERE atom LIKE '%ö%'", "[['c']]");
+    sql_fixture_put(&fixture, "t", "e", "{\"tags\":[\"a/b\"]}");
+    expect("SELECT count(DISTINCT tags) FROM t", "[[3]]");
     sql_fixture_put(&fixture, "t", "e", "{\"tags\":[\"ö\"]}");
-    expect_refusal("SELECT count(*) FROM t GROUP BY tags", "JSON with and without escapes");
+    expect_refusal("SELECT count(*) FROM t GROUP BY tags", "with and without escapes");
     expect_field("SELECT tags FROM t WHERE tags ->> 0 LIKE 'ö' GROUP BY tags ->> 0", "warnings",
                  "[]");
     expect_field("SELECT upper(tags ->> 0) FROM t GROUP BY json_extract(tags, '$[0]')", "warnings",
@@ -1036,9 +1044,10 @@ TEST(test_a_field_with_two_values_is_refused)
 TEST(test_a_range_between_words_and_numbers_is_refused)
 {
     open_users();
-    expect_refusal("SELECT key FROM users WHERE city > age", "compared with numbers");
+    expect_refusal("SELECT key FROM users WHERE city > age", "words meet numbers");
+    expect_refusal("SELECT key FROM users WHERE age <= value ->> 'city'", "words meet numbers");
     expect_refusal("SELECT key FROM users WHERE city > (SELECT max(age) FROM users)",
-                   "compared with numbers");
+                   "words meet numbers");
     expect_warning("SELECT a.key FROM users a, users b WHERE a.city > b.city AND a.age > 1", NULL);
     sql_fixture_close(&fixture);
 }
