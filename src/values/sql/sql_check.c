@@ -286,6 +286,16 @@ static bool column_has_two_spellings(const struct sql_text *text, const struct s
     return false;
 }
 
+/* Returns whether a range may compare a column of words with numbers, or a column of numbers with
+ * words from JSON. A column that has both is checked row by row instead. */
+static bool column_may_span_types(const struct sql_column *column)
+{
+    unsigned seen = column->seen & (SEEN_NUMBER | SEEN_WORDS | SEEN_AMOUNT);
+
+    return (column->uses & USE_OPEN_RANGE) &&
+           (seen == SEEN_WORDS || (seen == SEEN_NUMBER && (column->uses & USE_JSON_RANGE)));
+}
+
 static bool text_has_huge_integer(const struct sql_text *text)
 {
     for (const struct sql_token *token = text->first; token < text->end; token++)
@@ -327,8 +337,7 @@ static const char *column_fault(const struct sql_plan *plan, const struct sql_co
     if ((column->seen & SEEN_TWICE) && plan_mentions(plan, column->name))
         return "two values in one document, whose field names differ at most in case; "
                "value ->> 'FIELD' reads the first with that exact name";
-    if (!(column->seen & SEEN_NUMBER) != !(column->seen & SEEN_WORDS) &&
-        !(column->seen & SEEN_AMOUNT) && (column->uses & USE_OPEN_RANGE) && has_mixed_words)
+    if (has_mixed_words && column_may_span_types(column))
         return "a range in which words meet numbers, which equal no text, and are less than any; "
                "CAST the words AS numeric, or append || '' to the numbers";
     if ((column->uses & USE_OTHER_TIME) &&

@@ -112,6 +112,7 @@ enum {
     USE_DEFAULT = 262144,       /* gives it a number as its default, as in coalesce(x, 0) */
     USE_NUMBER_RANGE = 524288, /* compares it by < or > with something that is certainly a number */
     USE_OPEN_RANGE = 1048576,  /* the same with an expression of unknown type */
+    USE_JSON_RANGE = 2097152,  /* and that is the result of -> or ->> */
 };
 
 #define SEEN_STRINGS (SEEN_IN_HASH | SEEN_QUOTED)

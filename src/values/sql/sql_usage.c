@@ -162,6 +162,7 @@ static unsigned usage_compared(const struct sql_token *other, bool is_equality)
     uses = usage_operand(other, is_equality);
     return uses | (is_other ? USE_OTHER_TIME : 0) |
            (!is_equality && (uses & USE_EXPRESSION) ? USE_OPEN_RANGE : 0) |
+           (!is_equality && usage_touches(other, "- >", ">") ? USE_JSON_RANGE : 0) |
            (!is_equality && sql_usage_is_number(other) ? USE_NUMBER_RANGE : 0);
 }
 
