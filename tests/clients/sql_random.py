@@ -41,7 +41,7 @@ RESERVED = ["order", "group", "select", "from", "index", "limit", "null", "defau
 OVERLOOKED = ["ON clause references tables to its right", "misuse of aggregate"]
 OVERLOOKED_VERDICT = "refused for an error that SQLite overlooks"
 # SQLite answers these statements, but takes an alias for a column, or a word for a number.
-AMBIGUOUS = ["alias of an aggregate", "pairs them by position"]
+AMBIGUOUS = ["alias of an aggregate", "pairs them by position", "words meet numbers"]
 WORD_AS_NUMBER = "not a plain number"
 AMBIGUOUS_VERDICT = "refused as ambiguous"
 VALUES = [0, 1, 1, 2, 2, 3, 2.5, "a", "a", "b", None]
