@@ -584,6 +584,9 @@ static void check_reads(struct model *model, const struct state *state, unsigned
     if (term->is_acked &&
         (is_quorum(model, unchanged, term->layout) || !has_rule(model, RULE_CONFIRM)))
         require(model, log == state->committed, "a read misses a committed entry");
+    /* A forwarded read does not wait for the tail that is being proposed. */
+    if (is_quorum(model, unchanged, term->layout))
+        require(model, is_prefix(state->committed, log), "an early read misses a committed entry");
 }
 
 static void check_rows(struct model *model, const struct state *state)

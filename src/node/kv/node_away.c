@@ -41,10 +41,20 @@ static struct slice away_idempotency(struct node *node, const struct op *op, uin
     return writer_done(&out);
 }
 
+/* Returns the attempts of an eventual write, or the version of this peer's tail of a log. */
+static struct slice away_attempts(struct node *node, const struct node_task *task, uint64_t to,
+                                  uint8_t buffer[sizeof(uint64_t)])
+{
+    uint64_t version = node->above->log_vouch(node, task->op.ns, to);
+
+    bytes_store_u64(buffer, version);
+    return version ? slice_of(buffer, sizeof(version)) : node_fence_encode(node, task);
+}
+
 bool node_away_send(struct node *node, struct node_task *task, uint64_t to, instant until)
 {
     const struct op *op = &task->op;
-    uint8_t etags[8 * OP_ETAGS_MAX];
+    uint8_t etags[8 * OP_ETAGS_MAX], version[sizeof(uint64_t)];
     struct frame head = {.priority = 1, .request = task->id, .deadline_ms = node_late_spell(until)};
     struct message message = {
         .kind = MESSAGE_OP,
@@ -74,7 +84,7 @@ bool node_away_send(struct node *node, struct node_task *task, uint64_t to, inst
                .fence = op->kv.fence.stamp,
                .once_by = op->kv.once.actor,
                .once = op->kv.once.stamp,
-               .attempts = node_fence_encode(node, task),
+               .attempts = away_attempts(node, task, to, version),
                .over = op->kv.over,
                .closes = op->kind == OP_DELETE ? op->kv.evicts : op->kv.closes,
                .writer = op->writer,

@@ -111,7 +111,12 @@ void node_task_asked(struct node *node, uint64_t peer, const struct frame *frame
     }
     task->origin = peer;
     task->request = frame->request;
-    node_fence_decode(task, asked->attempts);
+    if (asked->attempts.size == sizeof(uint64_t)) {
+        task->away.tail_version = bytes_load_u64(asked->attempts.data);
+        task->away.tail_layout = asked->layout;
+    } else {
+        node_fence_decode(task, asked->attempts);
+    }
     if (node->is_founded)
         node_task_hash(node, task);
     node_task_timed(node, task, frame->deadline_ms);

@@ -181,6 +181,7 @@ static void log_seal(struct node *node, struct node_log *log, struct log_entry *
     tail.chosen = chosen;
     tail.actors = node_log_actors_encode(node, log);
     log->next = node_log_tail_encode(&tail);
+    log->next_id = tail.id;
     if (log->chosen)
         log->chosen->installer = tail.id;
 }
@@ -506,4 +507,5 @@ static bool logs_keep_row(struct node *node, struct slice row_key, const struct 
 const struct node_subsystem node_logs_subsystem = {.close = node_logs_close,
                                                    .timer = node_logs_expire,
                                                    .tick = node_logs_tick,
+                                                   .row_queued = node_log_row_queued,
                                                    .keeps_row = logs_keep_row};

@@ -126,6 +126,19 @@ struct log_commit {
 /* Adds the changes and the reply of a request to one entry. False: they are too large. */
 bool node_log_commit(struct node *node, struct node_log *log, const struct log_commit *commit);
 
+/* --- node_log_confirm.c: requests that change nothing, and need not wait for a commit */
+
+/* Returns the version of this peer's tail, for a request that it forwards, or 0. */
+uint64_t node_log_vouch(struct node *node, struct slice ns, uint64_t sequencer);
+/* Returns whether that version shows that this peer was the sequencer when the request began. */
+bool node_log_is_confirmed(struct node *node, const struct node_log *log,
+                           const struct node_task *task);
+/* These return whether the current version of a key is committed. */
+bool node_log_key_is_committed(const struct node_log *log, const struct log_key *key);
+bool node_log_row_is_committed(const struct node_log *log, struct slice key, uint64_t version);
+/* Returns the outcome with which a confirmed request that has read only such keys continues. */
+struct node_outcome node_log_confirmation(struct node *node);
+
 /* --- node_log_hold.c: requests that take longer than a step */
 
 /* A paused request. It keeps its open keys, and no other request of its namespace runs. */

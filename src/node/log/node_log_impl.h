@@ -24,7 +24,7 @@ struct log_last {
 
 /* A key in the sequencer's memory. It is newer than the stored row, or was used recently. */
 struct log_row {
-    struct log_key key;    /* if `is_open` */
+    struct log_key key;    /* first; valid if `is_open` */
     struct blob *value;    /* its latest row; NULL: that is being loaded */
     struct list waiters;   /* for that load */
     struct list in_cached; /* while it has no pins */
@@ -33,6 +33,7 @@ struct log_row {
     uint32_t pins;     /* rows in entries, and one each while it is dirty or in use */
     uint32_t position; /* of its last row in the entry `entry` */
     uint64_t entry;
+    uint64_t changed_in; /* the entry with its last change */
     /* The changes since `value`, if it is dirty. */
     struct buffer changes;
     struct log_last last;
@@ -147,8 +148,9 @@ struct node_log {
     size_t queued_size;
     struct list waiters; /* for the takeover, for capacity, or for a hold to end */
     /* The round on the register that is running. */
-    uint64_t driver;    /* its task; 0: there is none */
-    struct blob *next;  /* the tail that it proposes; NULL: it confirms the last one */
+    uint64_t driver;   /* its task; 0: there is none */
+    struct blob *next; /* the tail that it proposes; NULL: it confirms the last one */
+    uint64_t next_id;
     struct blob *found; /* a tail that this peer did not expect, and proposes again */
     uint64_t found_layout;
     instant flush_at;  /* when to propose an empty entry */
@@ -163,6 +165,10 @@ struct node_log {
     instant continue_at;   /* of that request, or of the waiters */
     instant alive_at;      /* when the next keep-alive goes to the other peers */
     uint64_t work;         /* in this loop iteration */
+    /* node_log_confirm.c */
+    struct {
+        uint64_t version, id;
+    } stored; /* the latest tail that this peer has stored or queued; 0: not known yet */
     /* node_log_delay.c */
     struct list delayed;
     size_t delayed_size;
@@ -325,6 +331,13 @@ bool node_log_is_busy(const struct node_log *log);
 bool node_log_continue(struct node *node, struct node_log *log);
 /* Ends a paused request without a commit, and moves its task to `waiters`. */
 void node_log_unhold(struct node *node, struct node_log *log, struct list *waiters);
+
+/* --- node_log_confirm.c */
+
+/* Notes a row of the register. node_log_row_queued does that for each one that is written. */
+void node_log_note_register(struct node_log *log, const struct crdt_object *object);
+void node_log_row_queued(struct node *node, struct node_write *write, struct slice row_key,
+                         const struct crdt_object *object);
 
 /* --- node_log_delay.c */
 

@@ -378,6 +378,7 @@ void node_log_tail_loaded(struct node *node, struct node_task *task, enum status
     if (is_busy || (status != STATUS_OK && status != STATUS_MISSING) ||
         crdt_object_decode(status == STATUS_OK ? row : SLICE_NONE, object) != STATUS_OK)
         return;
+    node_log_note_register(log, object);
     crdt_order_open(object, &order);
     if (!node_log_tail_open(node, log->ns,
                             object->value_count > 0 ? object->values[0].body : SLICE_NONE, &tail))

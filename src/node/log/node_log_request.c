@@ -71,8 +71,10 @@ bool node_log_commit(struct node *node, struct node_log *log, const struct log_c
     if (size > LOG_CHANGES_SIZE_MAX)
         return false;
     entry = node_log_entry_open(node, log, size);
-    for (uint32_t i = 0; i < commit->count; i++)
+    for (uint32_t i = 0; i < commit->count; i++) {
         key_commit(node, log, &commit->updates[i], changes[i]);
+        key_row(commit->updates[i].key)->changed_in = entry->number;
+    }
     node_log_reply_keep(node, log, commit->id, &commit->reply);
     node_log_entry_touch(log, entry);
     if (commit->count == 0)

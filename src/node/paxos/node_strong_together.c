@@ -24,6 +24,16 @@ static bool together_put(struct node *node, struct node_task *round, struct node
     return true;
 }
 
+/* Returns whether a batch that has changed nothing may be answered at once. */
+static bool together_is_confirmed(struct node *node, const struct node_task *round,
+                                  const struct node_log *log, uint64_t version)
+{
+    list_each (const struct node_task, task, &round->round.batch, in_load)
+        if (!node_log_is_confirmed(node, log, task))
+            return false;
+    return node_log_row_is_committed(log, round->op.key, version);
+}
+
 void node_together_attempt(struct node *node, struct node_task *round)
 {
     struct node_log *log = node_log_of(node, round->op.ns);
@@ -57,10 +67,15 @@ void node_together_attempt(struct node *node, struct node_task *round)
     is_new = node_strong_apply(node, round);
     if (is_new && (node_proposer_lacks_time(node, round) || !together_put(node, round, log, row)))
         return;
-    if (is_new || !list_is_empty(&round->round.batch))
-        node_log_await_commit(node, log, round);
-    else
+    if (!is_new && list_is_empty(&round->round.batch)) {
         node_proposer_fetch(node, round);
+    } else if (!is_new && together_is_confirmed(node, round, log, floor)) {
+        const struct node_outcome outcome = node_log_confirmation(node);
+
+        node_strong_logged(node, round, &outcome);
+    } else {
+        node_log_await_commit(node, log, round);
+    }
 }
 
 void node_together_confirm(struct node *node, struct node_task *round)

@@ -248,13 +248,30 @@ static bool direct_pause(struct direct *direct, bool awaits_row)
     return true;
 }
 
+/* Returns whether a request that has added nothing to the log may be answered at once. */
+static bool direct_is_confirmed(const struct direct *direct)
+{
+    void *value;
+
+    if (direct->has_paused || direct->has_asked || direct->task->coord.is_sent ||
+        !node_log_is_confirmed(direct->node, direct->log, direct->task))
+        return false;
+    for (const struct map_entry *at = NULL; (at = map_next(&direct->keys, at, NULL, &value));) {
+        const struct direct_key *key = value;
+
+        if (!key->key || !node_log_key_is_committed(direct->log, key->key))
+            return false;
+    }
+    return true;
+}
+
 static void direct_advance(struct direct *direct)
 {
     struct node *node = direct->node;
     struct node_task *task = direct->task;
     enum status status = direct_execute(direct);
     bool has_changed = false, wants_pause = direct_wants_pause(direct, status);
-    bool is_paused = wants_pause && direct_pause(direct, status == STATUS_COLD);
+    bool is_paused = wants_pause && direct_pause(direct, status == STATUS_COLD), is_confirmed;
 
     node_log_charge(node, direct->log, direct->suspension.work);
     if (is_paused)
@@ -268,14 +285,20 @@ static void direct_advance(struct direct *direct)
         node_query_forget(node, task);
     if (status != STATUS_COLD)
         task->coord.verdict = direct_commit(direct, status, &has_changed);
+    is_confirmed = status != STATUS_COLD && direct_is_confirmed(direct);
     node_direct_release(direct); /* the following may run other requests on its keys */
     if (status == STATUS_COLD)
         direct_await(direct);
-    else
+    else if (!is_confirmed)
         node_log_await_commit(node, direct->log, task);
     if (has_changed)
         direct_wake(direct);
     node_direct_close(direct);
+    if (is_confirmed) {
+        const struct node_outcome outcome = node_log_confirmation(node);
+
+        node_direct_logged(node, task, &outcome);
+    }
 }
 
 static void direct_resume(struct node *node, struct log_hold *hold, struct node_task *task)

@@ -30,6 +30,8 @@ struct node_above {
     /* Returns true if a log keeps the message with its tail, and sends it later. */
     bool (*log_delays)(struct node *node, uint64_t to, const struct frame *head,
                        const struct message_put_obj *put);
+    /* Returns the version of this peer's tail of a log, for a request that it forwards, or 0. */
+    uint64_t (*log_vouch)(struct node *node, struct slice ns, uint64_t sequencer);
 
     /* --- from the store and from locks */
     /* Returns the entries of secondary indexes to commit with a row, or NULL. */

@@ -85,9 +85,10 @@ struct task_away {
     uint8_t tries, declines;      /* of them: owners that said no before anything was stored */
     link_id link;                 /* the main link to `to` when it was sent or queued */
 
-    struct task_attempt attempt;   /* the latest one; TASK_OP: the one that this task runs */
-    struct task_attempt abandoned; /* the latest one that the entry peer no longer waits for */
-    uint64_t needed_stamp;         /* for which a coordinator has found the limit too low */
+    struct task_attempt attempt;        /* the latest one; TASK_OP: the one that this task runs */
+    struct task_attempt abandoned;      /* the latest one that the entry peer no longer waits for */
+    uint64_t needed_stamp;              /* for which a coordinator has found the limit too low */
+    uint64_t tail_version, tail_layout; /* TASK_OP: from the entry peer's node_log_vouch */
 };
 
 /* The value of a write that replicas check for a second sequencer (node_sequencer.c). */

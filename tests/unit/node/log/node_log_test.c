@@ -114,6 +114,43 @@ TEST(test_a_read_writes_nothing)
     net_delete(log.net);
 }
 
+TEST(test_a_forwarded_read_needs_no_round)
+{
+    struct log_net log = log_net(3);
+
+    log_increment(log.net, log.owners[0], 1);
+    net_run(log.net, 3000);
+    for (unsigned rank = 0; rank < 3; rank++) {
+        uint64_t reads = counted(log.net, METRIC_LOG_LOCAL_READS);
+
+        assert_string_equal(strong_do(log.net, log.owners[rank], OP_GET, NULL)->bodies[0], "1");
+        assert_int_equal(counted(log.net, METRIC_LOG_LOCAL_READS), reads + (rank > 0));
+    }
+    net_delete(log.net);
+}
+
+TEST(test_a_forwarded_read_waits_for_a_change_of_its_key)
+{
+    struct log_net log = log_net(3);
+    struct op write, read = net_op(OP_GET, "k", NULL);
+    ticket request;
+
+    log_increment(log.net, log.owners[0], 1);
+    net_run(log.net, 3000);
+    for (unsigned peer = 0; peer < 3; peer++)
+        log.net->peers[peer].is_held = true;
+    write = log_increments(0);
+    (void)net_ask(log.net, log.owners[0], &write);
+    net_run(log.net, 10);
+    read.ns = slice_text(LOCKS);
+    request = net_ask(log.net, log.owners[1], &read);
+    net_run(log.net, 50);
+    assert_int_equal(log.net->answered[request % NET_ANSWERS], 0);
+    read.key = slice_text("a0");
+    assert_string_equal(net_do(log.net, log.owners[1], &read)->bodies[0], "1");
+    net_delete(log.net);
+}
+
 TEST(test_a_read_counts_a_replica_that_is_still_storing_the_tail)
 {
     for (unsigned slow = 1; slow < 3; slow++) {
