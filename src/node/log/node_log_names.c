@@ -14,6 +14,7 @@
 #include "node_log_impl.h"
 
 #define WALK_ROWS_MAX (4 * LIST_SNAPSHOT_MAX) /* including deleted and expired keys */
+#define PAGE_ROWS_MAX 50000u                  /* the same, after which a page ends early */
 #define WALK_PAGE_MIN 32u
 #define WALKS_MAX 64u
 /* Up to so many keys are counted by a walk, which leaves out those that have expired. */
@@ -401,7 +402,8 @@ void node_log_names_loaded(struct node *node, struct node_read *read, const stru
                            !(is_last || (event->loaded.status == STATUS_OK && count > 0));
     for (uint32_t i = 0; walk && !walk->is_failed && i < count; i++)
         walk_take(node, walk, &event->loaded.rows[i]);
-    if (walk && !walk->is_failed && !is_last && walk->rows < WALK_ROWS_MAX &&
+    if (walk && !walk->is_failed && !is_last &&
+        walk->rows < (walk->mode == WALK_PAGE ? PAGE_ROWS_MAX : WALK_ROWS_MAX) &&
         walk->live < walk->limit + (walk->mode != WALK_PAGE)) {
         struct store_range range = walk_range(walk, node_key_after(node, last));
 
