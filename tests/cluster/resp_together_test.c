@@ -1,3 +1,28 @@
 /* resp_together_test.c: the tests of resp_strong_test.c in a namespace with placement=together. */
 #define SETTINGS "\"placement\":\"together\""
 #include "resp_strong_test.c"
+
+TEST(test_a_reply_may_be_larger_than_a_message)
+{
+    static const char *const reads[] = {"EXISTS wide\r\nLRANGE wide 0 -1\r\n",
+                                        "EXISTS wide\r\nLPOP wide 12\r\n"};
+    static const char head[] = ":1\r\n*12\r\n";
+    const size_t size = strlen(head) + 12 * (strlen("$1000000\r\n\r\n") + 1000000);
+    char *reply = malloc(size);
+
+    for (unsigned peer = 0; peer < 2; peer++) {
+        int fd = redis_connect(ports[peer]);
+
+        for (unsigned i = 0; peer == 0 && i < 12; i++)
+            (void)redis_ask(fd, "EVAL redis.call('rpush',KEYS[1],('x'):rep(1e6)) 1 wide");
+        assert_string_equal(redis_ask(fd, "EVAL return~#redis.call('lrange',KEYS[1],0,-1) 1 wide"),
+                            ":12\r\n");
+        redis_send(fd, reads[peer], strlen(reads[peer]));
+        assert_int_equal(recv(fd, reply, strlen(head), MSG_WAITALL | MSG_PEEK), strlen(head));
+        assert_memory_equal(reply, head, strlen(head));
+        assert_int_equal(recv(fd, reply, size, MSG_WAITALL), size);
+        assert_string_equal(redis_ask(fd, "LLEN wide"), peer == 0 ? ":12\r\n" : ":0\r\n");
+        close(fd);
+    }
+    free(reply);
+}

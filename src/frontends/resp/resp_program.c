@@ -33,7 +33,8 @@ void resp_program_close(struct resp *resp)
 }
 
 /* Commands that need no program form one if there are several, or if their client has NOLOOP. So
- * does each command of a `together` namespace, because only programs change keys in place. */
+ * does each command of a `together` namespace, because only programs change keys in place, and can
+ * have replies that are too large for a message. */
 bool resp_program_open(struct resp_call *first)
 {
     struct resp *resp = first->resp;
@@ -46,8 +47,8 @@ bool resp_program_open(struct resp_call *first)
     bool is_alone = is_avoided || resp->is_declined || resp->track;
     bool is_multi = command->render == resp_multi && resp->multi == MULTI_NONE;
     bool is_local = resp->is_declined || !resp_is_together(first);
-    bool is_direct = !is_local && !is_avoided && resp_is_edit(first);
-    bool is_wanted = resp_is_noloop(resp) || is_direct
+    bool is_single = resp_is_together(first) && !is_avoided && resp_is_edit(first);
+    bool is_wanted = resp_is_noloop(resp) || is_single
                          ? !is_avoided && command->width > 0
                          : !is_alone && edge_conn_unread(first->conn).size > 0 &&
                                (is_multi || command->width > 0);
@@ -67,7 +68,7 @@ bool resp_program_open(struct resp_call *first)
     buffer_init(&program->reply, EDGE_REPLY_MAX);
     buffer_init(&program->counts, SIZE_MAX / 2);
     if (is_needed ||
-        (resp_program_encode(first, false) && (program->count > 1 || is_alone || is_direct)))
+        (resp_program_encode(first, false) && (program->count > 1 || is_alone || is_single)))
         return true;
     first->slot->base.text.size = 0;
     resp_program_close(resp);
@@ -313,7 +314,7 @@ static enum resp_verdict program_stopped(struct program_output *output)
     if (stop->kind == PROGRAM_NO_SOURCE && !program->sends_sources &&
         call->command->render != resp_multi) {
         program->sends_sources = true;
-    } else if (program->count > 1 || !program->is_needed) {
+    } else if (program->count > 1 || (!program->is_needed && stop->kind != PROGRAM_DECLINED)) {
         return program_restart(call);
     } else if (stop->kind == PROGRAM_NO_CURSOR) {
         program->cursor = stop->number;
@@ -370,7 +371,7 @@ static void program_refuse(struct resp_call *call, const struct result *result)
     else if (result->status == STATUS_TOO_LARGE)
         (void)resp_fault(call, PROBLEM_TOO_LARGE,
                          "the command, script or transaction uses too many keys (50,000 are always "
-                         "possible), changes more than 8 MiB, or has too large a reply");
+                         "possible), changes more than 8 MiB, or has a reply above 64 MiB");
     else
         (void)resp_refused(call, result);
 }
@@ -388,7 +389,8 @@ static enum resp_verdict program_failed(struct resp_call *call, const struct res
         failure.outcome = OUTCOME_NOT_STORED;
     if (failure.outcome == OUTCOME_NOT_STORED && status != STATUS_DEADLINE &&
         status != STATUS_UNREACHABLE) {
-        if (program->count > 1 || !program->is_needed ||
+        if (program->count > 1 ||
+            (!program->is_needed && !(program->is_local && status == STATUS_TOO_LARGE)) ||
             resp_atomic_falls_back(call, status, program->is_local))
             return program_restart(call);
         if (!program->is_local && status != STATUS_QUOTA && status != STATUS_PERMISSION &&

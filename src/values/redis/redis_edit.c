@@ -298,7 +298,7 @@ static enum status edit_write(struct crdt_object *object, const struct dot *dot,
 static bool edit_answer(struct edit_work *work, struct buffer *answers)
 {
     size_t size = EDIT_ANSWER_SIZE + work->answer.text.size;
-    uint8_t *room = work->call.is_too_long ? NULL : buffer_reserve(answers, size);
+    uint8_t *room = buffer_reserve(answers, size);
     struct writer out = writer_over(room, room ? size : 0);
 
     edit_put_answer(&out, &work->answer);
@@ -315,11 +315,15 @@ static void edit_steps(struct edit_work *work, struct slice steps, struct buffer
 
         if (step.kind != EDIT_IF_REPLY)
             work->reply.size = 0;
+        /* A quiet step may repeat a command of a program, whose reply had the larger limit. */
+        if (step.flags & EDIT_QUIET || answers->max > ANSWERS_SIZE_MAX)
+            work->reply.max = EDGE_REPLY_MAX;
         work->answer = (struct edit_answer){.kind = ANSWER_NOTHING};
         EDITS[step.kind].make(work, &step);
-        if (((!(step.flags & EDIT_QUIET) && !EDITS[step.kind].is_silent) ||
-             work->answer.kind >= ANSWER_STOP) &&
-            !edit_answer(work, answers))
+        if (work->call.is_too_long || /* the command has stopped reading chunks */
+            (((!(step.flags & EDIT_QUIET) && !EDITS[step.kind].is_silent) ||
+              work->answer.kind >= ANSWER_STOP) &&
+             !edit_answer(work, answers)))
             work->status = STATUS_TOO_LARGE;
     }
 }

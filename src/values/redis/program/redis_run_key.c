@@ -55,7 +55,11 @@ bool run_apply(struct redis_run *run, struct slice name, struct slice steps,
     struct reader in;
 
     run->answers.size = 0;
+    if (run->script.lua || !run->keys->is_direct) /* the answer need not fit into a message */
+        run->answers.max = EDGE_REPLY_MAX;
     status = run->keys->apply(run->keys->context, name, steps, &run->answers);
+    if (status == STATUS_TOO_LARGE && run->keys->is_direct)
+        return run_stop(run, PROGRAM_DECLINED, 0);
     if (status != STATUS_OK && status != STATUS_NOT_MODIFIED)
         return run_check(run, status);
     work = STEP_WORK + run->cache->work - work + (steps.size + run->answers.size) / 256;
