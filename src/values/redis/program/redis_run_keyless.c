@@ -62,6 +62,9 @@ bool run_publish(struct redis_run *run, const struct run_call *call, enum progra
     *reply = slice_text("-ERR a channel name is limited to 4096 bytes\r\n");
     if (channel.is_full)
         return true;
+    *reply = slice_text("-ERR a message is limited to 8 MiB\r\n");
+    if (call->args[2].size > VALUE_SIZE_MAX)
+        return true;
     if (counts && !run_check(run, run->keys->ask(run->keys->context, &query, &answer)))
         return false;
     in = reader_over(answer);
