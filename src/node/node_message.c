@@ -85,8 +85,13 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
 static bool message_came(struct node *node, uint64_t peer, const struct frame *frame,
                          const struct message *message)
 {
-    if (node_nslock_fences(node, peer, message))
+    if (node_nslock_fences(node, peer, message)) {
+        /* Otherwise the proposer would take the silence for a slow network, and wait longer. */
+        if (message->kind == MESSAGE_PREPARE)
+            node_send_reply(node, peer, frame->request,
+                            &(struct message){.kind = MESSAGE_OBJ, .obj.status = STATUS_NOT_READY});
         return false;
+    }
     if (message->kind == MESSAGE_ENTRY && frame->request != 0 &&
         slice_equal(message->entry.list, slice_text(NODE_SYS_SPACE)) &&
         !node_nslock_has_lease(node, frame->request))
