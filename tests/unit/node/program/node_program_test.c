@@ -343,7 +343,7 @@ TEST(test_every_script_takes_one_round_at_the_sequencer)
     assert_int_equal(rounds_of(log, "return redis.call('publish', 'c', 'm')", 0, ":0\r\n"), 1);
     assert_int_equal(rounds_of(log, "return redis.call('exists', 'k1')", PROGRAM_TRACKED, ":1\r\n"),
                      1);
-    assert_int_equal(rounds_of(log, "return 1", PROGRAM_FULL, NULL), 1);
+    assert_int_equal(rounds_of(log, "return 1", PROGRAM_FULL, NULL), 0); /* it is refused */
     assert_idle(log.net);
     net_delete(log.net);
 }
