@@ -26,6 +26,7 @@ struct redis_edit {
     bool *was_absent;          /* set if a command found no value; may be NULL */
     uint64_t *expired_fields;  /* counts those that a change removes; may be NULL */
     struct value_open **open;  /* as in struct value_call */
+    struct slice restored;     /* a body with chunks, which RESTORE takes in place of its payload */
     uint64_t *work;            /* accumulates the work (script.h); may be NULL */
     /* Returns memory that lives as long as the object, and never NULL. */
     void *(*alloc)(void *context, size_t size);

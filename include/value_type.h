@@ -58,6 +58,7 @@ struct value_suspension {
     uint64_t work; /* in this time slice (script.h); the caller resets it */
     size_t size;   /* bytes of memory that `state` holds */
     bool is_void;  /* since the last mark, a key that is not loaded was taken for absent */
+    bool has_job;  /* it is in the middle of a command on whole collections */
 };
 
 /* A source of keys: a namespace, as a program sees it. */
@@ -78,6 +79,12 @@ struct value_keys {
     struct value_suspension *suspension;
     void *context;
     bool is_direct; /* the keys are those of a sequencer, and not copies at the client's peer */
+    /* Starts to store a new chunk, which a later step may list in the key's body, and sets its
+     * name. Without `bytes`, it returns COLD until all are stored. Results are as for `apply`. It
+     * is meant for values above `stored_size_min` bytes, and may be NULL. */
+    enum status (*store)(void *context, struct slice key, struct slice bytes,
+                         uint8_t name[CHUNK_NAME_SIZE]);
+    uint32_t stored_size_min;
 };
 
 /* The revisions of a key before and after a program. They are 0 if it was never written. */

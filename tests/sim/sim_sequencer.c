@@ -39,6 +39,8 @@ static void sequencer_start(struct sim *sim)
     front_add_clients(front, &FRONT_TXN, 2);
     for (uint32_t i = 0; i < 2; i++)
         front_add_clients(front, others[prng_below(&front->rng, FRONT_COUNT(others))], 4);
+    if (sim->seed % 4 != 0)
+        front_add_clients(front, &FRONT_COPIES, 1);
     front_make_strong(front);
 }
 

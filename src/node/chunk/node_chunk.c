@@ -434,9 +434,16 @@ void node_chunks_check(struct node *node, const struct op *suspects, uint64_t ha
 
 /* --- fetching and writing */
 
+/* A slot of the cache with a name and no bytes marks a chunk that is being prefetched. */
+static bool cache_awaits(const struct chunk_entry *slot, const uint8_t *name)
+{
+    return !slot->bytes && memcmp(slot->name, name, CHUNK_NAME_SIZE) == 0;
+}
+
 static void chunk_prefetched(struct node *node, struct node_task *child,
                              const struct node_outcome *outcome)
 {
+    struct chunk_entry *slot = cache_slot(node, child->op.kv.body.data);
     struct slice body;
 
     if (outcome->status == STATUS_OK && chunk_decode(outcome->object, &body)) {
@@ -444,29 +451,39 @@ static void chunk_prefetched(struct node *node, struct node_task *child,
 
         cache_put(node, child->op.kv.body.data, bytes);
         blob_drop(&bytes);
+    } else if (cache_awaits(slot, child->op.kv.body.data)) {
+        *slot = (struct chunk_entry){};
     }
     node_task_end(node, child);
 }
 
 void node_chunk_prefetch(struct node *node, struct slice ns, struct slice key, const uint8_t *name)
 {
+    struct chunk_entry *slot = cache_slot(node, name);
     uint8_t row[CHUNK_ROW_MAX];
     struct op op = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .is_brief = true, .ns = ns};
 
+    if (cache_awaits(slot, name))
+        return;
+    cache_put(node, name, NULL);
     op.key = chunk_row(key, name, row);
     op.kv.body = slice_of(name, CHUNK_NAME_SIZE);
-    (void)chunk_start(node, &op, node_key_prefix(node, ns, key), chunk_prefetched);
+    if (!chunk_start(node, &op, node_key_prefix(node, ns, key), chunk_prefetched))
+        *slot = (struct chunk_entry){};
 }
 
 void node_chunks_prefetch(struct node *node, const struct node_task *round)
 {
-    const struct round_chunks *chunks = round->round.chunks;
+    struct round_chunks *chunks = round->round.chunks;
+    uint32_t kept = 0;
 
-    for (uint32_t i = 0, count = 0; chunks && i < chunks->count && count < CHUNKS_IN_FLIGHT; i++)
-        if (chunks->all[i].state == CHUNK_MISSING) {
+    for (uint32_t i = 0; chunks && i < chunks->count; i++)
+        if (chunks->all[i].state != CHUNK_MISSING)
+            chunks->all[kept++] = chunks->all[i];
+        else if (i - kept < CHUNKS_IN_FLIGHT)
             node_chunk_prefetch(node, round->op.ns, round->op.key, chunks->all[i].name);
-            count++;
-        }
+    if (chunks)
+        chunks->count = kept;
 }
 
 static bool chunk_request(struct node *node, struct node_task *round, struct chunk_entry *chunk)
@@ -597,6 +614,35 @@ struct node_task *node_chunk_done(struct node *node, struct node_task *child,
     return chunks_run(node, round) ? NULL : round;
 }
 
+/* --- writing ahead of the root */
+
+enum status node_chunks_backlog(const struct node_task *holder, uint32_t most)
+{
+    const struct round_chunks *chunks = holder->round.chunks;
+
+    if (!chunks || chunks->status != STATUS_OK)
+        return chunks ? chunks->status : STATUS_OK;
+    return chunks->count - chunks->next + chunks->in_flight > most ? STATUS_COLD : STATUS_OK;
+}
+
+static void chunk_sent(struct node *node, struct node_task *child,
+                       const struct node_outcome *outcome)
+{
+    (void)node_chunk_done(node, child, outcome);
+}
+
+void node_chunks_send(struct node *node, struct node_task *holder)
+{
+    struct round_chunks *chunks = chunks_of(holder);
+    uint32_t first = chunks->next;
+
+    chunks->requested = CHUNK_NEW;
+    chunks->done = chunk_sent;
+    (void)chunks_run(node, holder);
+    for (uint32_t i = first; i < chunks->next; i++)
+        blob_drop(&chunks->all[i].bytes);
+}
+
 /* --- replacing a root */
 
 struct chunk_change {
@@ -686,6 +732,17 @@ void node_chunks_finish(struct node *node, struct node_task *round, enum chunks_
     if (kept == 0)
         node_chunks_free(round);
     deletions_run(node);
+}
+
+void node_chunks_end(struct node *node, struct list *holders, enum chunks_outcome outcome)
+{
+    list_drain (struct node_task, holder, holders, in_load) {
+        if (node->fx)
+            node_chunks_finish(node, holder, outcome);
+        node_chunks_free(holder);
+        if (node->fx)
+            node_task_end(node, holder);
+    }
 }
 
 static void chunks_row_queued(struct node *node, struct node_write *write, struct slice row_key,

@@ -56,8 +56,16 @@ void node_chunks_finish(struct node *node, struct node_task *round, enum chunks_
 /* Moves the round's new and replaced chunks to a task of their own, which stands for the round in
  * the functions above. `holder` is NULL if there are none. False: no task is free. */
 bool node_chunks_detach(struct node *node, struct node_task *round, struct node_task **holder);
-/* Starts to read the chunks that the value type has missed, as node_chunk_prefetch does. */
+/* These store chunks ahead of their root, a few at a time, for a `holder` that stands for the
+ * round. The first returns OK if at most `most` are not stored yet, COLD, or why one has failed.
+ * The second starts to write the new ones, and keeps only their names. */
+enum status node_chunks_backlog(const struct node_task *holder, uint32_t most);
+void node_chunks_send(struct node *node, struct node_task *holder);
+/* Starts to read the chunks that the value type has missed, as node_chunk_prefetch does. The round
+ * looks for them again when it next needs them. */
 void node_chunks_prefetch(struct node *node, const struct node_task *round);
+/* Ends and frees the holders in a list. */
+void node_chunks_end(struct node *node, struct list *holders, enum chunks_outcome outcome);
 void node_chunks_free(struct node_task *round);
 
 /* --- node_chunk.c: outside a round */

@@ -368,7 +368,7 @@ static void log_commit(struct node *node, struct node_log *log, struct list *don
     if (log_has_rows(entry)) {
         log->chosen = entry;
         list_move_all(done, &entry->waiters);
-        node_log_end_chunks(node, &entry->chunks_stored, CHUNKS_CHOSEN);
+        node_chunks_end(node, &entry->chunks_stored, CHUNKS_CHOSEN);
         if (!list_is_empty(&entry->barriers))
             log->flush_at = node->now;
     } else {

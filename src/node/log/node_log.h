@@ -148,9 +148,10 @@ struct log_hold {
     /* Continues the request, which may pause again. Without `task`, it only releases its keys. */
     void (*resume)(struct node *node, struct log_hold *hold, struct node_task *task);
 };
-/* Pauses a request until the next loop iteration, or until a row has been loaded. False: the paused
- * requests of this peer would need too much memory. */
-bool node_log_hold(struct node *node, struct node_log *log, struct log_hold *hold, bool awaits_row);
+/* Pauses a request for a time, or until a row has been loaded. False: the paused requests of this
+ * peer would need too much memory. */
+bool node_log_hold(struct node *node, struct node_log *log, struct log_hold *hold,
+                   uint64_t pause_us);
 /* Counts the work of a request (script.h) towards its namespace's share of this loop iteration. */
 void node_log_charge(struct node *node, struct node_log *log, uint64_t work);
 

@@ -50,17 +50,6 @@ void node_log_entry_touch(struct node_log *log, struct log_entry *entry)
     entry->version = log->version;
 }
 
-void node_log_end_chunks(struct node *node, struct list *holders, enum chunks_outcome outcome)
-{
-    list_drain (struct node_task, holder, holders, in_load) {
-        if (node->fx)
-            node_chunks_finish(node, holder, outcome);
-        node_chunks_free(holder);
-        if (node->fx)
-            node_task_end(node, holder);
-    }
-}
-
 void node_log_entry_free(struct node *node, struct node_log *log, struct log_entry *entry,
                          struct list *waiters)
 {
@@ -76,9 +65,9 @@ void node_log_entry_free(struct node *node, struct node_log *log, struct log_ent
     }
     list_move_all(waiters, &entry->waiters);
     list_move_all(waiters, &entry->barriers);
-    node_log_end_chunks(node, &entry->chunks_new, CHUNKS_UNKNOWN);
-    node_log_end_chunks(node, &entry->chunks_writing, CHUNKS_UNKNOWN);
-    node_log_end_chunks(node, &entry->chunks_stored, CHUNKS_UNKNOWN);
+    node_chunks_end(node, &entry->chunks_new, CHUNKS_UNKNOWN);
+    node_chunks_end(node, &entry->chunks_writing, CHUNKS_UNKNOWN);
+    node_chunks_end(node, &entry->chunks_stored, CHUNKS_UNKNOWN);
     list_remove(&entry->in_log);
     buffer_close(&entry->puts);
     blob_drop(&entry->recent);

@@ -5,7 +5,6 @@
 
 #define ITERATION_WORK 1000000u    /* units (script.h), after which no request begins: 10 ms */
 #define HELD_SIZE_MAX (512u << 20) /* bytes of all paused requests */
-#define ROW_POLL_US INSTANT_MS(20) /* a load normally ends the pause earlier */
 #define ALIVE_US INSTANT_MS(100)
 
 static void hold_continue_by(struct node *node, struct node_log *log, instant when)
@@ -14,13 +13,14 @@ static void hold_continue_by(struct node *node, struct node_log *log, instant wh
     node_logs_wake(node, when);
 }
 
-bool node_log_hold(struct node *node, struct node_log *log, struct log_hold *hold, bool awaits_row)
+bool node_log_hold(struct node *node, struct node_log *log, struct log_hold *hold,
+                   uint64_t pause_us)
 {
     if (node->state.logs->held_size + hold->size > HELD_SIZE_MAX)
         return false;
     node->state.logs->held_size += hold->size;
     log->hold = hold;
-    hold_continue_by(node, log, node->now + (awaits_row ? ROW_POLL_US : 1));
+    hold_continue_by(node, log, node->now + pause_us);
     return true;
 }
 

@@ -319,8 +319,6 @@ void node_log_entry_put_other(struct node_log *log, struct log_entry *entry, str
                               struct blob *value);
 /* Writes the new chunks of an entry. OK: a quorum has them all. COLD: not yet. */
 enum status node_log_store_chunks(struct node *node, struct log_entry *entry);
-/* Ends the tasks from node_chunks_detach in a list. */
-void node_log_end_chunks(struct node *node, struct list *holders, enum chunks_outcome outcome);
 
 /* --- node_log_hold.c */
 

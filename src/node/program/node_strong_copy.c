@@ -3,7 +3,8 @@
 #include "node_strong_direct.h"
 #include "quota/node_quota.h"
 
-#define OPEN_WORK 200u              /* units (script.h) of the time slice that a key costs */
+#define OPEN_WORK 200u   /* units (script.h) of the time slice that a key costs */
+#define CHUNKS_AHEAD 16u /* that a request may create while earlier ones are being stored */
 #define WRITE_SIZE_MAX (128u << 20) /* bytes of all intermediate values */
 
 /* --- the private copies */
@@ -181,13 +182,46 @@ enum status node_direct_apply(void *context, struct slice name, struct slice ste
     if (step->events.packed && (status == STATUS_OK || status == STATUS_NOT_MODIFIED))
         direct_note_events(direct, key, blob_slice(step->events.packed));
     blob_drop(&step->events.packed);
+    if (status != STATUS_COLD || direct->lacking_since == 0)
+        direct->lacking_since = status == STATUS_COLD ? node->now : 0;
     if (status == STATUS_COLD) {
-        direct->blocked = key;
+        direct->lacking = key;
         direct->status = STATUS_COLD;
     } else if (direct->write_size > WRITE_SIZE_MAX) {
         direct->status = STATUS_UNSUPPORTED;
     }
     return direct->status == STATUS_OK ? status : direct->status;
+}
+
+enum status node_direct_store(void *context, struct slice name, struct slice bytes,
+                              uint8_t chunk[CHUNK_NAME_SIZE])
+{
+    struct direct *direct = context;
+    struct node *node = direct->node;
+    struct op op = {.ns = direct->task->op.ns, .key = name};
+    struct node_task *holder = list_is_empty(&direct->holders)
+                                   ? NULL
+                                   : list_entry(direct->holders.prev, struct node_task, in_load);
+
+    if (direct->status != STATUS_OK || direct->is_void)
+        return direct->status == STATUS_OK ? STATUS_COLD : direct->status;
+    if (!holder || !slice_equal(holder->op.key, name)) {
+        if (!(holder = node_task_for(node, TASK_ROUND, &op)))
+            return direct->status = STATUS_OVERLOAD;
+        holder->hash_prefix = node_key_prefix(node, op.ns, name);
+        list_push_back(&direct->holders, &holder->in_load);
+    }
+    direct->status = node_chunks_backlog(holder, bytes.size > 0 ? CHUNKS_AHEAD : 0);
+    direct->is_storing = direct->status == STATUS_COLD;
+    crdt_object_clear(&node->object_a);
+    if (direct->status == STATUS_OK)
+        direct->status = node_quota_admits(node, holder, &node->object_a, 0, bytes.size);
+    if (direct->status == STATUS_OK && bytes.size > 0) {
+        struct chunk_store *chunks = node_chunks_store(node, holder);
+
+        chunks->write(chunks->context, bytes, chunk);
+    }
+    return direct->status;
 }
 
 void node_direct_mark(void *context)
@@ -220,6 +254,9 @@ static enum status direct_admit(struct direct *direct, const struct direct_key *
 
     node_direct_object(&key->first, before);
     node_direct_object(&key->now, object);
+    list_each (struct node_task, holder, &direct->holders, in_load)
+        if (slice_equal(holder->op.key, key->name))
+            before = object; /* its growth was admitted chunk by chunk */
     direct->step->old.size = key->first.exists ? (uint32_t)crdt_object_size(before) : 0;
     return node_strong_admits(node, direct->step, before, object);
 }

@@ -9,6 +9,10 @@
 #define FULL_TRIES_MAX 4u /* then even the reserves of the disks are used up */
 #define RUNS_PER_WAIT 10u /* as which a wait for a lock or a chunk counts */
 #define QUERY_POLL_US INSTANT_MS(200)
+#define ROW_POLL_US INSTANT_MS(20) /* a load normally ends the pause earlier */
+#define CHUNK_POLL_US INSTANT_MS(1)
+#define CHUNK_WAIT_US INSTANT_S(2) /* then the chunk may be lost, and the request is declined */
+#define STORED_SIZE_MIN (1u << 20)
 #define KEYS_MAX (1u << 20)
 #define COMMIT_US                                                                                  \
     INSTANT_MS(250) /* before its deadline, a program is declined instead of paused                \
@@ -91,7 +95,7 @@ static void direct_await(struct direct *direct)
 {
     struct node *node = direct->node;
     struct node_task *task = direct->task, *read;
-    struct direct_key *key = direct->blocked;
+    struct direct_key *key = direct->lacking ? direct->lacking : direct->blocked;
     struct op op = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .is_brief = true};
 
     if (direct->is_asking) {
@@ -169,13 +173,19 @@ static enum status direct_execute(struct direct *direct)
                               .ask = direct_ask,
                               .suspension = &direct->suspension,
                               .context = direct,
-                              .is_direct = true};
+                              .is_direct = true,
+                              .store = node_direct_store,
+                              .stored_size_min = node->config.stored_size_min
+                                                     ? node->config.stored_size_min
+                                                     : STORED_SIZE_MIN};
     enum status status;
 
     if (direct->task->retry.waits >= RUNS_MAX || !node_clock_is_known(node))
         return STATUS_UNSUPPORTED;
     direct->call.context = node->fx;
     direct->status = STATUS_OK;
+    direct->lacking = NULL;
+    direct->is_storing = false;
     direct->suspension.work = direct->write_size = 0;
     direct->keys_max = direct->keys.count + TXN_SCRIPT_PARTS_MAX;
     status = direct->task->op.kv.update == UPDATE_DIRECT
@@ -225,26 +235,41 @@ static enum status direct_commit(struct direct *direct, enum status status, bool
  * The release of a lock, or a listing, would have to wait for it. */
 static bool direct_wants_pause(const struct direct *direct, enum status status)
 {
-    return status == STATUS_INCOMPLETE || (status == STATUS_COLD && node_direct_is_long(direct) &&
-                                           !direct->blocked && !direct->is_asking);
+    if (status != STATUS_COLD || direct->is_void)
+        return status == STATUS_INCOMPLETE;
+    if (direct->lacking)
+        return direct->has_paused || direct->suspension.has_job;
+    return direct->is_storing ||
+           (node_direct_is_long(direct) && !direct->blocked && !direct->is_asking);
 }
 
 /* Pauses the request, which keeps the arena. False: it has no time or memory left. */
-static bool direct_pause(struct direct *direct, bool awaits_row)
+static bool direct_pause(struct direct *direct, bool is_waiting)
 {
     struct node *node = direct->node;
+    uint64_t pause_us = !is_waiting                             ? 1
+                        : direct->lacking || direct->is_storing ? CHUNK_POLL_US
+                                                                : ROW_POLL_US;
 
     direct->hold.size = effects_swap_arena(node->fx, &direct->arena) + direct->suspension.size +
                         direct->reply.capacity;
     if (node->now + COMMIT_US >= direct->task->deadline || direct->hold.size > PROGRAM_SIZE_MAX ||
-        !node_log_hold(node, direct->log, &direct->hold, awaits_row)) {
+        (direct->lacking && node->now >= direct->lacking_since + CHUNK_WAIT_US) ||
+        !node_log_hold(node, direct->log, &direct->hold, pause_us)) {
         (void)effects_swap_arena(node->fx, &direct->arena);
         return false;
     }
-    if (!awaits_row && !node->value_type->wants_used(direct->call.steps))
-        node_direct_trim(direct);
     direct->has_paused = true;
     list_push_back(&direct->hold.task, &direct->task->in_load);
+    if (direct->lacking) {
+        node_direct_select(direct, direct->lacking);
+        node_chunks_prefetch(node, direct->round);
+    }
+    if (!is_waiting && !node->value_type->wants_used(direct->call.steps))
+        node_direct_trim(direct);
+    /* Only now, or the messages would stay in the arena of the request. */
+    if (!list_is_empty(&direct->holders))
+        node_chunks_send(node, list_entry(direct->holders.prev, struct node_task, in_load));
     return true;
 }
 
@@ -285,6 +310,7 @@ static void direct_advance(struct direct *direct)
         node_query_forget(node, task);
     if (status != STATUS_COLD)
         task->coord.verdict = direct_commit(direct, status, &has_changed);
+    node_chunks_end(node, &direct->holders, has_changed ? CHUNKS_UNKNOWN : CHUNKS_NOT_SENT);
     is_confirmed = status != STATUS_COLD && direct_is_confirmed(direct);
     node_direct_release(direct); /* the following may run other requests on its keys */
     if (status == STATUS_COLD)
@@ -312,6 +338,7 @@ static void direct_resume(struct node *node, struct log_hold *hold, struct node_
         return;
     }
     effects_join_arena(node->fx ? node->fx : &closing, direct->arena);
+    node_chunks_end(node, &direct->holders, CHUNKS_NOT_SENT);
     node_direct_release(direct);
     node_direct_close(direct);
     effects_close(&closing);
@@ -326,6 +353,7 @@ static void direct_run(struct node *node, struct node_log *log, struct node_task
 
     direct->hold.resume = direct_resume;
     list_init(&direct->hold.task);
+    list_init(&direct->holders);
     direct->node = node;
     direct->log = log;
     direct->task = task;

@@ -42,11 +42,15 @@ struct direct {
     const struct map_entry *kept; /* the last key that node_direct_trim has kept */
     size_t keys_max;              /* in this time slice */
     struct map keys;              /* name -> struct direct_key */
-    struct direct_key *blocked;   /* it needs a round first, or its chunks */
-    bool is_missing;              /* a row is being loaded */
-    bool has_asked, is_asking;    /* it has had a query; it waits for the answer to one */
-    bool is_void;                 /* the run has taken such a row for absent */
-    enum status status;           /* why the run cannot finish */
+    struct direct_key *blocked;   /* it needs a round first */
+    struct direct_key *lacking;   /* it needs chunks */
+    instant lacking_since;     /* when the first of the steps in a row that lacked any ran, or 0 */
+    struct list holders;       /* tasks with the chunks that it has created, for one key each */
+    bool is_storing;           /* it waits for them */
+    bool is_missing;           /* a row is being loaded */
+    bool has_asked, is_asking; /* it has had a query; it waits for the answer to one */
+    bool is_void;              /* the run has taken such a row for absent */
+    enum status status;        /* why the run cannot finish */
     uint32_t mark;
     struct direct_key *changed; /* the first of the keys that have changed since that mark */
     struct buffer events;       /* n x (key size u16 | key | revision u64 | size u32 | events) */
@@ -60,18 +64,21 @@ struct direct {
 /* Returns whether a request waits for a row without giving up the work that it has done. */
 static inline bool node_direct_is_long(const struct direct *direct)
 {
-    return direct->has_paused || (direct->task->op.kv.update == UPDATE_PROGRAM &&
-                                  direct->task->retry.waits >= VOID_RUNS_MAX);
+    return direct->has_paused || direct->suspension.has_job ||
+           (direct->task->op.kv.update == UPDATE_PROGRAM &&
+            direct->task->retry.waits >= VOID_RUNS_MAX);
 }
 
 /* Makes an object of a value. */
 void node_direct_object(const struct direct_value *value, struct crdt_object *object);
 /* Makes direct->step and direct->round stand for a key. */
 void node_direct_select(struct direct *direct, const struct direct_key *key);
-/* These four implement struct value_keys. Their context is a struct direct. */
+/* These five implement struct value_keys. Their context is a struct direct. */
 void node_direct_expect(void *context, struct slice name);
 enum status node_direct_apply(void *context, struct slice name, struct slice steps,
                               struct buffer *out);
+enum status node_direct_store(void *context, struct slice name, struct slice bytes,
+                              uint8_t chunk[CHUNK_NAME_SIZE]);
 void node_direct_mark(void *context);
 void node_direct_undo(void *context);
 /* Checks the changes against the quota and the disks, and prepares their commit. */

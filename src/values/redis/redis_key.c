@@ -226,7 +226,10 @@ struct redis_value redis_dumped(const struct redis_call *call, struct slice dump
 
 void redis_cmd_restore(struct redis_call *call)
 {
-    struct redis_value dumped = redis_dumped(call, call->args[3]);
+    struct slice body = call->edit->restored;
+    struct redis_value dumped =
+        body.size > 0 ? (struct redis_value){.type = redis_type_of(body), .body = body}
+                      : redis_dumped(call, call->args[3]);
     bool replaces = false, is_time = false;
     int64_t ttl;
 

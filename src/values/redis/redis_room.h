@@ -147,6 +147,10 @@ struct redis_at {
     uint32_t index, offset;
     struct slice key, item;
 };
+/* Reads an encoded entry, and returns all its bytes, or none if it is malformed. */
+struct slice redis_entry_take(struct reader *in, struct slice *key, struct slice *item);
+/* Appends an encoded entry, whose key is `prefix` and `key`, to a buffer that has no limit. */
+void redis_entry_put(struct buffer *out, struct slice prefix, struct slice key, struct slice item);
 /* Fills the empty tree of a sequence with encoded blocks. `shelf` has their chunks, or is NULL.
  * Returns false if they are malformed. */
 bool redis_seq_decode(struct redis_seq *seq, struct slice bytes, const struct redis_shelf *shelf);
@@ -283,6 +287,16 @@ struct slice redis_dump(const struct redis_call *call, const struct redis_value 
 void redis_tell_dump(struct redis_call *call, const struct redis_value *value);
 struct redis_value redis_dumped(const struct redis_call *call, struct slice dump);
 
+/* --- redis_window.c */
+#define WINDOW_SIZE_MAX (1u << 20)
+/* A collection, and a position in one of its sequences. It never leaves the peer. */
+struct redis_window {
+    enum redis_type type;
+    uint32_t seq_count;
+    uint64_t next_expiry, weight;
+    uint64_t count, rank; /* the entries of the sequence, and those before the position */
+};
+
 /* --- redis_aside.c: values beside that of the key */
 struct redis_aside {
     struct redis_call call; /* whose value it is */
@@ -339,6 +353,7 @@ void reply_error(struct redis_call *call, const char *text);
 /* reply_refuse does the same and returns false, so that a failed check can return it. */
 bool reply_refuse(struct redis_call *call, const char *text);
 #define REPLY_SYNTAX "ERR syntax error"
+#define REPLY_WRONG_TYPE "WRONGTYPE Operation against a key holding the wrong kind of value"
 #define REPLY_NO_INTEGER "ERR value is not an integer or out of range"
 #define REPLY_NOT_POSITIVE "ERR value is out of range, must be positive"
 #define REPLY_NO_FLOAT "ERR value is not a valid float"

@@ -12,6 +12,7 @@
  *
  *   [a b c d e f]   insert x, remove e    [a b] x [c d] [f]      [ ]: in the chunk
  */
+#include "ensure.h"
 #include "redis_room.h"
 
 #define BLOCK_FULL 4096u /* bytes, above which an inline block is split */
@@ -50,6 +51,27 @@ static inline const uint8_t *entry_read(const uint8_t *at, const uint8_t *end, s
     *key = slice_of(at, key_size);
     *item = slice_of(at + key_size, item_size);
     return at + key_size + item_size;
+}
+
+struct slice redis_entry_take(struct reader *in, struct slice *key, struct slice *item)
+{
+    const uint8_t *start = reader_left(in) > 0 ? in->data + in->at : NULL;
+    const uint8_t *end = start ? entry_read(start, in->data + in->size, key, item) : NULL;
+
+    return end ? read_slice(in, (size_t)(end - start)) : SLICE_NONE;
+}
+
+void redis_entry_put(struct buffer *out, struct slice prefix, struct slice key, struct slice item)
+{
+    struct writer entry = buffer_writer(out, 2 * VARINT_MAX + prefix.size + key.size + item.size);
+
+    write_varint(&entry, prefix.size + key.size);
+    write_varint(&entry, item.size);
+    write_slice(&entry, prefix);
+    write_slice(&entry, key);
+    write_slice(&entry, item);
+    ensure(!entry.is_full);
+    out->size += entry.size;
 }
 
 /* --- blocks */

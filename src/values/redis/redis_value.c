@@ -84,7 +84,7 @@ bool redis_is(struct redis_call *call, enum redis_type type)
 {
     if (call->value->type == REDIS_NONE || call->value->type == type)
         return true;
-    return reply_refuse(call, "WRONGTYPE Operation against a key holding the wrong kind of value");
+    return reply_refuse(call, REPLY_WRONG_TYPE);
 }
 
 static const uint8_t VALUE_SEQS[REDIS_TYPES] = {

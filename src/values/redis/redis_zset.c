@@ -25,7 +25,7 @@ uint64_t zset_order(double score)
     return bits & ORDER_SIGN ? ~bits : bits | ORDER_SIGN;
 }
 
-static double zset_score(uint64_t order)
+double zset_score(uint64_t order)
 {
     uint64_t bits = order & ORDER_SIGN ? order & ~ORDER_SIGN : ~order;
     double score;

@@ -22,6 +22,7 @@ struct zset_span {
 /* --- redis_zset.c */
 /* zset_order makes a number of a score that sorts as the score does. */
 uint64_t zset_order(double score);
+double zset_score(uint64_t order); /* the inverse */
 /* zset_read is the entry behind a place of either sequence. */
 struct zset_entry zset_read(const struct redis_parts *zset, const struct redis_seq *seq,
                             struct redis_at *at);

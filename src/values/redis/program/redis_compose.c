@@ -136,6 +136,7 @@ struct part_reply compose_try(struct compose *c, const struct slice *args, size_
     part.args = args;
     part.count = (uint32_t)count;
     part.is_resp3 = c->has_resp3_parts;
+    part.is_tracked &= !c->is_untracked;
     c->has_failed = !run_on_key(c->run, &part, 1, &bytes);
     if (c->has_failed || !(copy = compose_alloc(c, bytes.size)))
         return PART_NULL;
@@ -194,11 +195,12 @@ void compose_store(struct compose *c, struct slice key)
 
 bool run_composed(struct redis_run *run, const struct run_call *call, struct slice *reply)
 {
+    const struct redis_edit edit = {.alloc = run->call->alloc, .context = run->call->context};
     struct compose c = {.run = run,
                         .call = call,
                         .args = call->args,
                         .count = call->count,
-                        .out = {.reply = &run->text, .is_resp3 = call->is_resp3},
+                        .out = {.edit = &edit, .reply = &run->text, .is_resp3 = call->is_resp3},
                         .words = {.max = REDIS_ARGS_MAX * sizeof(struct slice)}};
     bool is_done;
 

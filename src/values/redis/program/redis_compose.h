@@ -16,6 +16,7 @@ struct compose {
     const struct slice *args; /* of the call; args[0] is the name */
     uint32_t count;
     bool has_resp3_parts;  /* the parts reply in RESP3; false at first */
+    bool is_untracked;     /* the parts add no PROGRAM_READ, because their keys have one */
     bool has_failed;       /* it has ended with `error`, or was interrupted if that is empty */
     struct slice error;    /* the text of an error reply */
     char message[128];     /* holds that of compose_fail */

@@ -1,6 +1,6 @@
-/* redis_compose_set.c: commands on several sets or sorted sets. redis_join.c computes unions,
- * intersections and differences. */
-#include "redis_compose.h"
+/* redis_compose_set.c: commands on several sets or sorted sets. redis_compose_join.c computes
+ * unions, intersections and differences. */
+#include "redis_job.h"
 
 void compose_smove(struct compose *c)
 {
@@ -15,30 +15,12 @@ void compose_smove(struct compose *c)
     reply_number(&c->out, found);
 }
 
-/* Joins `keys` keys from args[first] on, with the options that follow them. A command that writes
- * stores the result in args[1]. */
-static void set_join(struct compose *c, uint32_t first, uint32_t keys)
-{
-    struct slice name = slice_text(c->call->command->name);
-
-    compose_begin(c, "joined", c->args[first]);
-    compose_add(c, name);
-    compose_add(c, compose_digits(c, keys));
-    for (uint32_t i = first; i < first + keys; i++)
-        compose_add(c, PART(c, "joins", c->args[i], name).text);
-    compose_add_args(c, first + keys, c->count);
-    if (c->call->command->writes)
-        compose_store(c, c->args[1]);
-    else
-        compose_forward(c);
-}
-
 /* SUNION, SINTER, SDIFF and their STORE forms. */
 void compose_sets(struct compose *c)
 {
     uint32_t first = 1u + c->call->command->writes;
 
-    set_join(c, first, c->count - first);
+    compose_join(c, first, c->count - first);
 }
 
 /* ZUNION, ZINTER, ZDIFF, their STORE forms, and ZINTERCARD. */
@@ -55,7 +37,7 @@ void compose_zsets(struct compose *c)
     else if (keys > c->count - first)
         (void)compose_fail(c, REPLY_SYNTAX);
     else
-        set_join(c, first, (uint32_t)keys);
+        compose_join(c, first, (uint32_t)keys);
 }
 
 static bool sintercard_read(struct compose *c, int64_t *keys)
@@ -80,7 +62,7 @@ void compose_sintercard(struct compose *c)
     int64_t keys;
 
     if (sintercard_read(c, &keys))
-        set_join(c, 2, (uint32_t)keys);
+        compose_join(c, 2, (uint32_t)keys);
 }
 
 /* ZRANGESTORE and GEOSEARCHSTORE. */

@@ -1,6 +1,6 @@
 /* redis_compose_string.c: commands on several strings, bitmaps and HyperLogLogs, and those that
  * copy a key of any type. */
-#include "redis_compose.h"
+#include "redis_job.h"
 
 static bool string_exists(struct compose *c, struct slice key)
 {
@@ -87,25 +87,56 @@ void compose_msetex(struct compose *c)
     reply_number(&c->out, is_allowed);
 }
 
+/* Copies a large collection from args[1] into chunks of args[2]. The phase is the sequence. */
+static struct slice key_copy_chunks(struct compose *c, const struct redis_window *source)
+{
+    struct compose_job *job = c->run->job ? c->run->job : job_new(c);
+    struct slice body = SLICE_NONE;
+
+    if (source->weight > JOB_INPUT_MAX)
+        (void)compose_fail(c, "ERR a key above 512 MiB cannot be copied or renamed");
+    if (c->has_failed)
+        return body;
+    job->output.head = *source;
+    job->output.has_chunks = true;
+    for (; job->phase < source->seq_count; job->phase++) {
+        if (job->count == 0 && !job_reset(c, job, 1))
+            return body;
+        if ((job->cursors->window.size == 0 && !job_cursor_open(c, job->cursors, 1, job->phase)) ||
+            !job_output_fill(c, job, 2, job->phase) || !job_reset(c, job, 0))
+            return body;
+    }
+    (void)job_output_finish(c, job, 2, &body);
+    return body;
+}
+
 /* Copies or moves args[1] to args[2]. Returns false if there is no source, or if the destination
  * exists and must be kept. */
 static bool key_transfer(struct compose *c, bool moves, bool replaces)
 {
-    struct slice from = c->args[1], to = c->args[2], expiry;
-    struct part_reply dump = PART(c, "dump", from);
+    struct slice from = c->args[1], to = c->args[2], contents, expiry;
+    struct job_cursor source = {};
+    bool has_chunks;
     int64_t expiry_ms;
 
-    if (dump.is_null)
+    (void)job_cursor_open(c, &source, 1, 0);
+    buffer_close(&source.window);
+    if (source.head.type == REDIS_NONE)
         return moves && compose_fail(c, "ERR no such key");
-    if (!replaces && string_exists(c, to))
+    has_chunks = job_wants_chunks(c, source.head.weight);
+    if (string_exists(c, to) && !replaces) /* this also checks its name before it gets chunks */
         return false;
     if (slice_equal(from, to))
         return true;
+    contents = has_chunks ? key_copy_chunks(c, &source.head) : PART(c, "dump", from).text;
     expiry_ms = PART(c, "pexpiretime", from).number;
     expiry = compose_digits(c, expiry_ms > 0 ? expiry_ms : 0);
     if (moves)
         PART(c, "del", from);
-    PART(c, "restore", to, expiry, dump.text, slice_text("replace"), slice_text("absttl"));
+    if (has_chunks && !c->has_failed)
+        job_output_store(c, 2, contents, expiry);
+    else
+        PART(c, "restore", to, expiry, contents, slice_text("replace"), slice_text("absttl"));
     if (expiry_ms < 0) /* the namespace may have a default TTL */
         PART(c, "persist", to);
     return true;

@@ -267,6 +267,7 @@ static enum status run_open(struct redis_run *run)
 static void run_close(struct redis_run *run)
 {
     script_delete(run->script.lua);
+    run_job_end(run);
     buffer_close(&run->answers);
     buffer_close(&run->text);
     buffer_close(&run->written);
@@ -303,7 +304,9 @@ enum status redis_run(const struct value_call *call, const struct value_keys *ke
     if (status == STATUS_OK && run->will_wait && run->progress.writes == 0 && !keys->is_direct)
         status = STATUS_MISSING;
     suspension->size = run->answers.capacity + run->text.capacity + run->written.capacity +
-                       run->decoded.capacity + (run->script.lua ? script_size(run->script.lua) : 0);
+                       run->decoded.capacity + run_job_size(run) +
+                       (run->script.lua ? script_size(run->script.lua) : 0);
+    suspension->has_job = run->job != NULL;
     if (status != STATUS_COLD && status != STATUS_INCOMPLETE)
         redis_run_abandon(suspension);
     return status;

@@ -13,7 +13,8 @@
 /* What the value type keeps between calls (value_call.cache). */
 struct redis_cache {
     struct script_code_cache *code;
-    uint64_t work; /* units (script.h) that all edits have used */
+    uint64_t work;         /* units (script.h) that all edits have used */
+    struct slice restored; /* as in struct redis_edit, while such a RESTORE runs */
     uint32_t source_count;
     size_t source_bytes;
     struct blob *sources[RESP_SCRIPTS_MAX]; /* the texts of PROGRAM_SOURCE records */
@@ -77,8 +78,9 @@ struct redis_run {
     bool is_block, has_begun;
     bool will_wait; /* a blocking pop has taken nothing so far, and may wait */
     struct run_script script;
-    uint64_t steps; /* so far; each gets another random seed */
-    uint64_t work;  /* units (script.h) so far */
+    struct compose_job *job; /* owned; of the current command, or NULL (redis_job.h) */
+    uint64_t steps;          /* so far; each gets another random seed */
+    uint64_t work;           /* units (script.h) so far */
 };
 
 /* --- redis_run.c */
@@ -146,6 +148,12 @@ bool run_command(struct redis_run *run, const struct run_call *call, struct slic
 /* --- redis_compose.c */
 /* Runs a command with CMD_BUILTIN, which is composed of commands on one key. */
 bool run_composed(struct redis_run *run, const struct run_call *call, struct slice *reply);
+
+/* --- redis_job.c */
+/* Frees run->job, if there is one. */
+void run_job_end(struct redis_run *run);
+/* Returns the bytes of memory that it holds. */
+size_t run_job_size(const struct redis_run *run);
 
 /* --- redis_run_script.c */
 /* Starts or continues the script of a PROGRAM_EVAL, and appends its records to the reply. */

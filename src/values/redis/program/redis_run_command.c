@@ -94,11 +94,14 @@ bool run_command(struct redis_run *run, const struct run_call *call, struct slic
         run->stop.kind = 0;
         is_done = run_check(run, STATUS_COLD);
     }
+    if (is_done || run->keys->suspension->is_void || run->status == STATUS_TYPE)
+        run_job_end(run);
     if (!is_done || (reply->data[0] == '-' && command_has_keys(call))) {
         if (run->progress.writes != before.writes)
             run->keys->undo(run->keys->context);
         run->progress = before;
-        run->out->size = before.out;
+        if (!run->job) /* a job does not open its keys again */
+            run->out->size = before.out;
     }
     return is_done;
 }

@@ -44,6 +44,43 @@ TEST(test_sorted_sets)
     assert_replies(rows);
 }
 
+TEST(test_set_operations)
+{
+    static const char *const rows[][2] = {
+        {"SADD a a b c d", ":4\r\n"},
+        {"SADD b c d e", ":3\r\n"},
+        {"SADD c d f", ":2\r\n"},
+        {"SUNION c b", "*4\r\n$1\r\nc\r\n$1\r\nd\r\n$1\r\ne\r\n$1\r\nf\r\n"},
+        {"SINTER a b c", "*1\r\n$1\r\nd\r\n"},
+        {"SDIFF a b c", "*2\r\n$1\r\na\r\n$1\r\nb\r\n"},
+        {"SINTERCARD 2 a b", ":2\r\n"},
+        {"SINTERCARD 2 a b LIMIT 1", ":1\r\n"},
+        {"SUNIONSTORE a a none b", ":5\r\n"},
+        {"SINTER a none", "*0\r\n"},
+        {"ZADD x 1 a 2 b inf c", ":3\r\n"},
+        {"ZADD y 10 b -inf c 5 d", ":3\r\n"},
+        {"SUNION a x", "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n"},
+        {"ZUNION 2 x y", "*4\r\n$1\r\nc\r\n$1\r\na\r\n$1\r\nd\r\n$1\r\nb\r\n"},
+        {"ZUNIONSTORE z 3 x y a", ":5\r\n"},
+        {"ZMSCORE z b c e", "*3\r\n$2\r\n13\r\n$1\r\n1\r\n$1\r\n1\r\n"},
+        {"ZINTER 2 x y WITHSCORES AGGREGATE MIN",
+         "*4\r\n$1\r\nc\r\n$4\r\n-inf\r\n$1\r\nb\r\n$1\r\n2\r\n"},
+        {"ZINTER 2 x y WITHSCORES AGGREGATE MAX",
+         "*4\r\n$1\r\nb\r\n$2\r\n10\r\n$1\r\nc\r\n$3\r\ninf\r\n"},
+        {"ZUNIONSTORE z 2 x y WEIGHTS 0 0.5", ":4\r\n"},
+        {"ZMSCORE z a c d", "*3\r\n$1\r\n0\r\n$4\r\n-inf\r\n$3\r\n2.5\r\n"},
+        {"ZDIFF 2 x y WITHSCORES", "*2\r\n$1\r\na\r\n$1\r\n1\r\n"},
+        {"ZUNION 2 x y WEIGHTS 1 x", "-ERR weight value is not a float\r\n"},
+        {"ZUNION 2 x y AGGREGATE AVG", "-ERR syntax error\r\n"},
+        {"ZDIFF 2 x y AGGREGATE SUM", "-ERR syntax error\r\n"},
+        {"ZUNIONSTORE z 2 x y WITHSCORES", "-ERR syntax error\r\n"},
+        {"ZINTERCARD 2 x y LIMIT -1", "-ERR LIMIT can't be negative\r\n"},
+        {NULL, NULL},
+    };
+
+    assert_replies(rows);
+}
+
 TEST(test_texts)
 {
     static const char *const rows[][2] = {

@@ -28,7 +28,7 @@ struct owner {
     bool has_waiters;              /* at all keys, for the steps of programs */
     void *cache;                   /* of the value type */
     size_t used;
-    uint8_t room[64u << 20]; /* what values point into */
+    alignas(16) uint8_t room[64u << 20]; /* what values point into */
 };
 
 static void *owner_room(void *context, size_t size)
@@ -277,15 +277,15 @@ static inline enum status owner_program(struct owner *owner, struct slice progra
                                        .alloc = owner_room,
                                        .context = owner}};
     struct value_suspension suspension = {0};
-    const struct value_keys access = {resp_ns(resp_of(owner->client.conn)),
-                                      owner_keys_apply,
-                                      owner_keys_expect,
-                                      owner_keys_mark,
-                                      owner_keys_undo,
-                                      owner_keys_ask,
-                                      &suspension,
-                                      &keys,
-                                      !is_local};
+    const struct value_keys access = {.ns = resp_ns(resp_of(owner->client.conn)),
+                                      .apply = owner_keys_apply,
+                                      .expect = owner_keys_expect,
+                                      .mark = owner_keys_mark,
+                                      .undo = owner_keys_undo,
+                                      .ask = owner_keys_ask,
+                                      .suspension = &suspension,
+                                      .context = &keys,
+                                      .is_direct = !is_local};
     struct buffer out;
     enum status status;
 
