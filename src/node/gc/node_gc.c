@@ -101,20 +101,21 @@ static void gc_timer(struct node *node)
 static void gc_row_queued(struct node *node, struct node_write *write, struct slice row_key,
                           const struct crdt_object *object)
 {
-    node_gc_note_history(node, write->partition, row_key, object);
+    write->is_held = node_gc_note_history(node, write->partition, row_key, object);
     node_gc_touch(node, write->partition, row_key);
     node_gc_written(node, row_key, object);
-    write->gc_due = node_gc_note(node, row_key, object);
+    write->gc_due = write->is_held ? 0 : node_gc_note(node, row_key, object);
 }
 
 /* A GC round that began meanwhile has cleared the schedule, and has not seen this row. */
 static void gc_row_stored(struct node *node, const struct node_write *write, struct slice row_key,
                           enum status status)
 {
-    (void)status;
+    if (status == STATUS_OK && node->state.gc)
+        node_gc_count_held(node, write, row_key);
     node_gc_touch(node, write->partition, row_key);
     node_gc_due_by(node, bytes_load_u64(row_key.data), write->gc_due);
-    if (write->is_dead)
+    if (write->is_dead && !write->is_held)
         node_gc_note_dead(node, bytes_load_u64(row_key.data));
 }
 

@@ -52,8 +52,9 @@ void node_gc_boot_row(struct node *node, struct slice key, struct slice body);
 
 /* --- node_gc_history.c */
 
-/* Notes a row that is being written, in case history needs it. */
-void node_gc_note_history(struct node *node, uint32_t partition, struct slice row_key,
+/* Notes a row that is being written, in case history needs it. Returns whether it is a tombstone
+ * that history holds, which needs no round until the horizon moves. */
+bool node_gc_note_history(struct node *node, uint32_t partition, struct slice row_key,
                           const struct crdt_object *object);
 /* Returns whether a row is a retained version that no policy needs any more. A replica may drop
  * such a row by itself, and does not fetch it from others. */

@@ -132,13 +132,23 @@ static void agenda_write_prefix(struct writer *out, uint64_t prefix)
     write_bytes(out, bytes, HASH_PREFIX_SIZE);
 }
 
-/* If no entry is due, the partition has dead rows that its agenda lacks. Retained versions are due
- * when a horizon moves, and the tombstones among them are counted by reading all rows. */
+/* If no entry is due, the partition has dead rows that its agenda lacks. */
+bool node_gc_agenda_is_whole(const struct node *node, uint32_t partition)
+{
+    const struct gc_agenda *agenda = &node->state.gc->agendas[partition];
+    bool is_due = false;
+
+    array_each (const struct gc_entry, entry, agenda->entries, agenda->count)
+        is_due |= entry->due_ms <= node->wall_ms;
+    return !is_due || (agenda->whole_ms != 0 && agenda->whole_ms <= node->wall_ms);
+}
+
 void node_gc_agenda_take(struct node *node, struct gc_round *round)
 {
     struct node_gc *gc = node->state.gc;
     struct gc_agenda *agenda = &gc->agendas[round->partition];
     struct writer out = writer_local(AGENDA_MAX * HASH_PREFIX_SIZE);
+    bool is_whole = node_gc_agenda_is_whole(node, round->partition);
     uint64_t next = agenda->whole_ms;
     uint32_t kept = 0;
 
@@ -153,8 +163,7 @@ void node_gc_agenda_take(struct node *node, struct gc_round *round)
         }
     }
     agenda->count = kept;
-    if (out.size == 0 || (agenda->whole_ms != 0 && agenda->whole_ms <= node->wall_ms) ||
-        gc->history[round->partition].namespaces != 0)
+    if (is_whole)
         next = 0;
     else
         round->prefixes = blob_keep(writer_done(&out));

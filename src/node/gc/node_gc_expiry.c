@@ -9,7 +9,7 @@
 #include "events/node_watch.h"
 
 #define EXPIRY_GRACE_MS 1000u /* most pauses are shorter */
-#define EXPIRY_REST 4u        /* the time between two passes, in durations of a pass */
+#define EXPIRY_REST 9u        /* the time between two passes, in durations of a pass */
 
 static bool expiry_is_due(struct node *node, uint32_t partition, bool gc_suffices)
 {
@@ -86,6 +86,7 @@ static void expiry_continue(struct node *node, uint32_t first)
     struct gc_expiry *expiry = &node->state.gc->expiry;
     bool gc_suffices =
         node_gc_may_start(node) && !expiry_has_stuck_disk(node) && !expiry_has_history_limit(node);
+    uint64_t rest_us;
 
     for (uint32_t p = first; p < place_partition_count(node->place); p++) {
         uint64_t *reported_ms = &node->history.expiries_until_ms[p];
@@ -99,8 +100,9 @@ static void expiry_continue(struct node *node, uint32_t first)
         node_walk_start(node, &expiry->walk, &kind, p, 0);
         return;
     }
+    rest_us = EXPIRY_REST * (node->now - expiry->starts);
     expiry->starts = node->now + INSTANT_S(1) +
-                     instant_min(EXPIRY_REST * (node->now - expiry->starts), GC_AGAIN_US);
+                     (node_watch_is_asked(node) ? instant_min(rest_us, GC_AGAIN_US) : rest_us);
 }
 
 static void expiry_end(struct node *node, enum status status)

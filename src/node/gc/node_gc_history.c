@@ -52,25 +52,50 @@ bool node_gc_needs_local(struct node *node, uint32_t partition, const uint64_t *
     return is_stalled;
 }
 
-void node_gc_note_history(struct node *node, uint32_t partition, struct slice row_key,
+bool node_gc_note_history(struct node *node, uint32_t partition, struct slice row_key,
                           const struct crdt_object *object)
 {
     uint64_t bit = 0;
     enum history_need need;
 
     if (!node->state.gc || node->history.count == 0)
-        return;
+        return false;
     need = node_history_need(node, row_key, object, &bit);
     if (need == HISTORY_NEEDED)
         node->state.gc->history[partition].namespaces |= bit;
     else if (need == HISTORY_OVER)
         history_expired(node, partition);
-    else if (crdt_object_is_dead(object, 0))
-        node->state.gc->history[partition].held = 0;
+    return need == HISTORY_NEEDED && crdt_object_is_dead(object, 0) &&
+           !crdt_order_is_locked(object);
 }
 
-bool node_gc_holds_history(struct node *node, uint32_t partition, struct slice row_key)
+/* Returns whether a round that counts the held rows has yet to reach one. */
+static bool history_is_ahead(struct node *node, uint32_t partition, struct slice row_key)
 {
+    const struct gc_round *round = node_gc_round_of(node, partition);
+    const struct gc_key *next = &node->state.gc->after;
+
+    if (round && round->peer == node->self && round->state == GC_READ && !round->prefixes)
+        next = &round->from;
+    else if (node->state.gc->going != partition + 1)
+        return false;
+    return slice_compare(row_key, slice_of(next->bytes, next->size)) >= 0;
+}
+
+void node_gc_count_held(struct node *node, const struct node_write *write, struct slice row_key)
+{
+    uint32_t *held = &node->state.gc->history[write->partition].held;
+
+    if (write->is_held == write->was_dead || history_is_ahead(node, write->partition, row_key))
+        return;
+    /* The partition may have been emptied since the last count. */
+    *held = (uint32_t)instant_min(*held, sync_dead(node->sync, write->partition) + write->was_dead);
+    *held = write->is_held ? *held + 1 : *held - (*held > 0);
+}
+
+bool node_gc_holds_history(struct node *node, const struct gc_round *round, struct slice row_key)
+{
+    uint32_t partition = round->partition;
     uint64_t bit = 0;
     enum history_need need = node_history_need(node, row_key, &node->object_a, &bit);
 
@@ -79,7 +104,8 @@ bool node_gc_holds_history(struct node *node, uint32_t partition, struct slice r
     if (need != HISTORY_NEEDED)
         return false;
     node->state.gc->history[partition].namespaces |= bit;
-    node->state.gc->history[partition].held += crdt_object_is_dead(&node->object_a, 0);
+    node->state.gc->history[partition].held +=
+        !round->prefixes && crdt_object_is_dead(&node->object_a, 0);
     return true;
 }
 

@@ -40,7 +40,9 @@ void node_gc_dropped(struct node *node, struct gc_round *round, uint64_t write, 
 
 /* node_gc_history.c */
 /* Returns whether history needs the row in node->object_a, and notes that. */
-bool node_gc_holds_history(struct node *node, uint32_t partition, struct slice row_key);
+bool node_gc_holds_history(struct node *node, const struct gc_round *round, struct slice row_key);
+/* Keeps the count of such dead rows up to date after a write, so that it starts no round. */
+void node_gc_count_held(struct node *node, const struct node_write *write, struct slice row_key);
 
 /* node_gc_level.c */
 void node_gc_purge_more(struct node *node, struct gc_round *round);
@@ -94,6 +96,8 @@ void node_gc_stored(struct node *node, const struct node_write *done, enum statu
 void node_gc_told(struct node *node, uint64_t peer, const struct message_gc_drop *drop);
 
 /* node_gc_agenda.c */
+/* Returns whether the next round of this peer would read all rows of a partition. */
+bool node_gc_agenda_is_whole(const struct node *node, uint32_t partition);
 /* Gives a round of this peer the rows that are due, and removes them from the agenda. */
 void node_gc_agenda_take(struct node *node, struct gc_round *round);
 /* Makes a round of another peer read only the rows that it asks about. */

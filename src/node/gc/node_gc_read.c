@@ -9,9 +9,10 @@
 #define GC_YOUNG_MS 2000u          /* other owners may not have such a row yet */
 #define GC_TICK_US INSTANT_MS(500) /* the unit of node_gc.written */
 #define GC_RECENT_TICKS 4u
-#define GC_HELP_US INSTANT_S(8) /* whoever waits for a key gives its transaction up sooner */
-#define GC_HELPS_MAX 16u        /* keys that one round asks for */
-
+#define GC_HELP_US INSTANT_S(8)   /* whoever waits for a key gives its transaction up sooner */
+#define GC_ROWS_PER_FIND 16u      /* that a round may read for each one that needs it */
+#define GC_WASTED_US UINT64_C(20) /* for any other row: about ten times what it costs */
+#define GC_HELPS_MAX 16u          /* keys that one round asks for */
 struct slice node_gc_item_key(const struct gc_round *round, const struct gc_item *item)
 {
     ensure(item->key_at + item->key_size <= round->keys.size);
@@ -369,8 +370,8 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
         return true;
     }
     is_over = gc_is_done_with(node, round, row);
-    if (node_gc_holds_history(node, round->partition, row->key) &&
-        !crdt_order_is_locked(&node->object_a) && !gc_needs_round(node, row)) {
+    if (node_gc_holds_history(node, round, row->key) && !crdt_order_is_locked(&node->object_a) &&
+        !gc_needs_round(node, row)) {
         if (gc_has_expired(node))
             node_watch_expired(node, round->partition, row->key, false);
         return true;
@@ -417,7 +418,7 @@ static bool gc_row_local(struct node *node, struct gc_round *round, const struct
     if (!node_gc_is_expired_version(node, ns, name, &node->object_a) ||
         gc_is_queued(node, round, row)) {
         if (!store_name_is_version(name) || !crdt_object_is_dead(&node->object_a, 0))
-            (void)node_gc_holds_history(node, round->partition, row->key);
+            (void)node_gc_holds_history(node, round, row->key);
         return true;
     }
     return gc_item_fill(node, round, item, row) && ++round->item_count < GC_ITEMS_MAX;
@@ -522,10 +523,21 @@ static bool gc_page_end(struct node *node, struct gc_round *round, bool is_full,
     return false;
 }
 
+static void gc_count_waste(struct node *node, uint32_t rows, uint32_t found)
+{
+    struct node_gc *gc = node->state.gc;
+
+    if (gc->wasted_until < node->now)
+        gc->wasted_until = node->now;
+    if (rows > GC_ROWS_PER_FIND * found)
+        gc->wasted_until += (rows - GC_ROWS_PER_FIND * found) * GC_WASTED_US;
+}
+
 /* A page of rows is there. Tells whether our vote in the round of another owner is due. */
 bool node_gc_page(struct node *node, struct gc_round *round, const struct event *event)
 {
     enum status status = event->loaded.status;
+    uint32_t found = round->item_count + round->young;
     bool is_full = false;
 
     if (status != STATUS_OK && status != STATUS_END) {
@@ -553,5 +565,7 @@ bool node_gc_page(struct node *node, struct gc_round *round, const struct event 
         node_gc_purge_page(node, round, event->loaded.count == 0);
         return false;
     }
+    if (round->peer == node->self && !is_full)
+        gc_count_waste(node, event->loaded.count, round->item_count + round->young - found);
     return gc_page_end(node, round, is_full, status == STATUS_END || event->loaded.count == 0);
 }

@@ -128,17 +128,19 @@ struct node_gc {
     struct gc_round rounds[GC_ROUNDS_MAX];
     uint32_t open; /* rounds that are not free: every write asks, and mostly there are none */
     uint32_t serial;
-    uint32_t cursor;     /* partition looked at next */
-    struct gc_key after; /* in `going`: rows behind it were not looked at */
-    struct blob *root;   /* owned; in `going`: as in its last round */
-    uint32_t going;      /* partition + 1 whose rest comes next; 0: none */
-    instant *again;      /* owned: per partition, no round of ours before */
-    uint32_t *ended;     /* owned: per partition, actors ended in this process */
-    uint64_t *due;       /* owned: per partition, wall ms at which a row may be over; 0: none */
-    uint64_t *reported;  /* owned: per partition, the newest timestamp in the voters' rows */
+    uint32_t cursor;      /* partition looked at next */
+    instant wasted_until; /* the work of reading needless rows, as a point in time */
+    uint32_t deferred;    /* partition + 1 that is read first after such a rest; 0: none */
+    struct gc_key after;  /* in `going`: rows behind it were not looked at */
+    struct blob *root;    /* owned; in `going`: as in its last round */
+    uint32_t going;       /* partition + 1 whose rest comes next; 0: none */
+    instant *again;       /* owned: per partition, no round of ours before */
+    uint32_t *ended;      /* owned: per partition, actors ended in this process */
+    uint64_t *due;        /* owned: per partition, wall ms at which a row may be over; 0: none */
+    uint64_t *reported;   /* owned: per partition, the newest timestamp in the voters' rows */
     struct gc_history {
         uint64_t namespaces; /* those with rows that history needs, as node_history_bit */
-        uint32_t held;       /* the dead rows among them, as of the last round */
+        uint32_t held;       /* the dead rows among them; if it is too low, a round counts again */
         bool has_expired;    /* a horizon may have passed versions since the last local round */
         bool was_local;      /* our last round was */
     } *history;              /* owned: per partition */

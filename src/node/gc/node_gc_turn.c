@@ -4,8 +4,9 @@
 #include "node_gc_impl.h"
 #include "hint/node_hint.h"
 
-#define GC_TURNS 8u      /* one of so many spans of GC_AGAIN_US is each other owner's */
-#define GC_TRIES_MAX 16u /* partitions asked about in one tick for one we may collect */
+#define GC_TURNS 8u              /* one of so many spans of GC_AGAIN_US is each other owner's */
+#define GC_BURST_US INSTANT_S(2) /* of wasted_until, after which no partition is read whole */
+#define GC_TRIES_MAX 16u         /* partitions asked about in one tick for one we may collect */
 #define GC_LOOKS_MAX                                                                               \
     2048u /* partitions passed in one tick: all of them are half a million steps                   \
            */
@@ -93,7 +94,8 @@ static bool gc_start(struct node *node, uint32_t partition)
         sync_ballot_next(sync_ballot(node->sync, partition), owners, count, node_gc_awaited(node));
     if (!is_going) { /* what is left is found again */
         node_gc_agenda_take(node, round);
-        node->state.gc->history[partition].held = 0;
+        if (!round->prefixes)
+            node->state.gc->history[partition].held = 0;
     }
     if (is_going) {
         round->root = node->state.gc->root;
@@ -110,9 +112,14 @@ static bool gc_next(struct node *node)
     struct node_gc *gc = node->state.gc;
     uint32_t count = place_partition_count(node->place);
     uint32_t looks = count < GC_LOOKS_MAX ? count : GC_LOOKS_MAX;
+    bool is_resting = gc->wasted_until > node->now + GC_BURST_US;
 
     if (gc->going)
         return gc_start(node, gc->going - 1);
+    if (gc->deferred != 0 && !is_resting) {
+        gc->cursor = gc->deferred - 1;
+        gc->deferred = 0;
+    }
     gc->cursor %= count;
     for (uint32_t i = 0, tried = 0; i < looks && tried < GC_TRIES_MAX; i++) {
         uint32_t partition = gc->cursor;
@@ -122,6 +129,10 @@ static bool gc_next(struct node *node)
             (sync_dead(node->sync, partition) <= gc->history[partition].held &&
              !node_gc_is_due(node, partition)))
             continue;
+        if (is_resting && node_gc_agenda_is_whole(node, partition)) {
+            gc->deferred = gc->deferred ? gc->deferred : partition + 1;
+            continue;
+        }
         if (gc_start(node, partition))
             return true;
         tried++;

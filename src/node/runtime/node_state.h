@@ -143,6 +143,7 @@ struct node_write {
     } persisted;
     uint64_t journaled;      /* the number of its last entry in the journal; 0: it has none */
     uint64_t newest;         /* largest stamp in the object, if somebody watches */
+    bool is_held;            /* it is a tombstone that history needs */
     uint64_t gc_due;         /* wall ms at which the object will need a GC round; 0: never */
     uint64_t gone, had_gone; /* crdt_object_gone of the row, and of the one before */
     size_t bytes, had_bytes; /* of the row; of the one before, 0: none */
