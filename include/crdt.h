@@ -156,6 +156,7 @@ struct crdt_order {
     uint64_t closed;     /* the next revision is later than this too */
     struct dot previous; /* the revision before this one, and its time */
     uint64_t purged;     /* the revision of the latest purge */
+    uint64_t creator;    /* the writer (struct op) of a revision without a previous one, or 0 */
 };
 
 /* crdt_order_version returns the version of a row, 0: it has none. crdt_order_ballot returns the
@@ -216,6 +217,8 @@ bool crdt_object_is_purged(const struct crdt_object *object);
  * key its revision; 0: there was none. */
 enum status crdt_object_note_purge(struct crdt_object *object, uint64_t stamp) MUST_USE;
 uint64_t crdt_object_last_purge(const struct crdt_object *object);
+/* Returns crdt_order.creator of a strong row, or 0. */
+uint32_t crdt_object_creator(const struct crdt_object *object);
 /* In a namespace with history, an eventual key counts how often a restore has replaced it.
  * crdt_object_count_restore fails like a merge. */
 uint64_t crdt_object_restores(const struct crdt_object *object);

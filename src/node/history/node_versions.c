@@ -22,6 +22,8 @@ static void versions_describe(struct node *node, const struct version *version,
     shown->value = (struct result_value){.is_tombstone = true, .type = TYPE_TOMBSTONE};
     if (crdt_object_decode(version->object, object) != STATUS_OK)
         return;
+    if (shown->writer == 0)
+        shown->writer = crdt_object_creator(object);
     newest = version->revision ? version->time : crdt_object_stamp_max(object);
     (void)crdt_object_expire(object, 0);
     if (!crdt_object_winner(object, &at))

@@ -37,6 +37,7 @@ static struct blob *checkpoint_encode(struct node *node, struct log_row *row,
     if (order.version <= 1 && collected > order.forgotten)
         order.forgotten = collected;
     order.previous = row->last.previous;
+    order.creator = order.previous.actor == 0 ? row->last.writer : 0;
     order.revision = row->key.now.value.stamp;
     order.time = row->key.now.time;
     node_order_date(node, &order);
@@ -81,7 +82,8 @@ bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row
     bool has_run = row->last.start >= row->last.first_end;
     struct log_write write = {.key = round.op.key,
                               .before = blob_slice(row->value),
-                              .writer = has_run ? 0 : row->last.writer};
+                              .writer =
+                                  has_run || row->last.previous.actor == 0 ? 0 : row->last.writer};
 
     if (!is_replaced && node_tasks_active(node) >= node_tasks_max(node) / 16 * 15)
         return false;

@@ -75,6 +75,7 @@ void node_strong_date(struct node *node, struct node_task *round, const struct s
     uint64_t before = order->time;
 
     round->op.writer = op->writer;
+    order->creator = 0;
     if (node_op_is_purge(op))
         order->purged = order->revision;
     if (op_is_update(op, UPDATE_TXN))

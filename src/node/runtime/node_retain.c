@@ -127,7 +127,9 @@ enum status node_retain_prepare(struct node *node, struct node_task *task, struc
         known->changes == *retain_changes(node, old->row_key) &&
         !store_pending_get(node->pending, old->row_key))
         return STATUS_OK;
-    if (!retain_may_exist(node, task->op.key, old->version.time)) {
+    /* A sequencer retains nothing for a new key. */
+    if ((task->kind == TASK_LOG && head.size == 0 && task->op.writer == 0) ||
+        !retain_may_exist(node, task->op.key, old->version.time)) {
         task->old.version_row = (struct version_row){0};
         return STATUS_OK;
     }

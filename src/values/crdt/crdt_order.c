@@ -14,8 +14,8 @@
  *              [| number u64] [| size varint | answers]
  *   dot        actor u64 | stamp u64
  *
- * The m dots end with those of `time`, `closed`, `previous` (two) and `purged` that are not 0,
- * under the actors ORDER_TIMES + 0 to 4. Older releases read them as forgotten ids.
+ * The m dots end with those of `time`, `closed`, `previous` (two), `purged` and `creator` that are
+ * not 0, under the actors ORDER_TIMES + 0 to 5. Older releases read them as forgotten ids.
  * The last dot may be `date`. Older releases carry it over to later revisions, so its actor is
  * ORDER_DATE plus the low 48 bits of the revision to which it applies.
  *
@@ -37,7 +37,7 @@
 #define ORDER_ONCE 37  /* bytes of one, at most, beside its answers */
 #define ORDER_DOT 16
 #define ORDER_TIMES UINT64_C(0xD47E000000000000)
-#define ORDER_TIMES_COUNT 5u
+#define ORDER_TIMES_COUNT 6u
 #define ORDER_DATE UINT64_C(0xD47F000000000000)
 #define ORDER_FENCED 0x80u
 #define ORDER_SHORT 0x80u  /* with the number of operations: they are written as above */
@@ -197,8 +197,8 @@ static void order_read(struct slice *meta, struct crdt_order *order)
     flags = read_u8(&in);
     for (uint8_t i = 0; i < (flags & ~ORDER_FENCED); i++) {
         struct dot dot = order_read_dot(&in);
-        uint64_t *times[] = {&order->time, &order->closed, &order->previous.actor,
-                             &order->previous.stamp, &order->purged};
+        uint64_t *times[] = {&order->time,           &order->closed, &order->previous.actor,
+                             &order->previous.stamp, &order->purged, &order->creator};
 
         if (dot.actor - ORDER_TIMES < ORDER_TIMES_COUNT)
             *times[dot.actor - ORDER_TIMES] = dot.stamp;
@@ -221,7 +221,7 @@ static struct crdt_value order_show(const struct crdt_value *value, struct crdt_
 
     order->version = order->revision = value->stamp; /* the lists are too large to clear */
     order->count = order->forgot_count = 0;
-    order->forgotten = order->time = order->closed = order->purged = 0;
+    order->forgotten = order->time = order->closed = order->purged = order->creator = 0;
     order->fence = order->lock = order->previous = order->date = (struct dot){0};
     if (shown.meta.size > 0)
         order_read(&shown.meta, order);
@@ -464,6 +464,17 @@ enum status crdt_object_note_purge(struct crdt_object *object, uint64_t stamp)
     return crdt_object_note(object, CRDT_PURGE_ACTOR, stamp);
 }
 
+uint32_t crdt_object_creator(const struct crdt_object *object)
+{
+    const struct crdt_value *value = order_value(object);
+    struct crdt_order order;
+
+    if (!value)
+        return 0;
+    (void)order_show(value, &order);
+    return (uint32_t)order.creator;
+}
+
 uint64_t crdt_object_last_purge(const struct crdt_object *object)
 {
     CRDT_SCRATCH struct crdt_order order;
@@ -663,8 +674,8 @@ static void order_write_once(struct writer *meta, const struct crdt_order *order
 void crdt_order_close(struct crdt_object *object, struct crdt_order *order, uint64_t version,
                       uint8_t room[META_SIZE_MAX])
 {
-    const uint64_t stamps[] = {order->time, order->closed, order->previous.actor,
-                               order->previous.stamp, order->purged};
+    const uint64_t stamps[] = {order->time,           order->closed, order->previous.actor,
+                               order->previous.stamp, order->purged, order->creator};
     unsigned times = order_has_date(order);
     struct crdt_value *value = &object->values[0];
     struct writer meta = writer_over(room, META_SIZE_MAX);

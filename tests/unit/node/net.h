@@ -86,7 +86,7 @@ struct net_reply {
     uint32_t elements;
     char paths[64][32]; /* of elements */
     size_t path_sizes[64];
-    int64_t numbers[64];
+    int64_t numbers[64]; /* of elements; the writers of versions */
     uint8_t acks, required;
     uint64_t quota, quota_used;
     uint32_t keys, key_missing; /* ids of the ring; members that have not acknowledged it */

@@ -298,6 +298,10 @@ static void net_family_shown(struct net_reply *reply, const struct result *resul
         reply->cursor = result->watch.cursor;
         net_name_shown(reply->names[0], result->watch.key);
         break;
+    case OP_VERSIONS:
+        for (; reply->items < result->versions.count && reply->items < 64; reply->items++)
+            reply->numbers[reply->items] = result->versions.items[reply->items].writer;
+        break;
     case OP_SCAN:
         net_scan_shown(reply, &result->scan);
         break;

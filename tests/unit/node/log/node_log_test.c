@@ -399,16 +399,16 @@ TEST(test_an_owner_that_a_lock_excludes_passes_its_requests_on)
     struct op lock = {.kind = OP_NSLOCK, .nslock.names = slice_text(LOCKS)};
     struct op barrier = {
         .kind = OP_UPDATE, .kv.update = UPDATE_BARRIER, .is_brief = true, .ns = slice_text(LOCKS)};
-    const struct node_log *excluded;
+    instant start;
 
     net_kill(log.net, log.owners[0]);
     net_run(log.net, 10000);
     assert_int_equal(net_do(log.net, log.owners[1], &lock)->status, STATUS_OK);
     barrier.lock = log.net->reply.lock;
     net_boot(log.net, log.owners[0]);
-    net_run(log.net, 1000);
+    net_run(log.net, 100);
+    start = log.net->now;
     assert_int_equal(net_do(log.net, log.owners[1], &barrier)->status, STATUS_OK);
-    excluded = node_log_find(log.net->peers[log.owners[0]].node, slice_text(LOCKS));
-    assert_true(excluded && excluded->driven_at > 0 && excluded->driver == 0);
+    assert_in_range(log.net->now - start, 0, INSTANT_MS(200));
     net_delete(log.net);
 }

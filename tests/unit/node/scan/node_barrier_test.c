@@ -1,5 +1,6 @@
 /* node_barrier_test.c: readers of stored rows see the writes that are only in the tail of a log. */
 #include "gc_net.h"
+#include "log/log_net.h"
 #include "paxos/table_net.h"
 #include "together_net.h"
 
@@ -214,6 +215,28 @@ TEST(test_every_version_in_an_entry_is_retained)
     net_run(net, 500);
     versions.versions.limit = 10;
     (void)succeed(net, 0, &versions);
+    net_delete(net);
+}
+
+TEST(test_the_first_version_names_its_writer_without_a_retained_row)
+{
+    struct net *net = together_net(3, HOUR_MS);
+    struct op versions = {.kind = OP_VERSIONS, .ns = NS, .key = slice_text("k")};
+    struct op add = log_increments(0);
+    uint64_t rows;
+
+    together_write(net, 0, "other", "1");
+    net_run(net, 2000);
+    rows = net->peers[0].node->keys;
+    versions.versions.limit = 10;
+    for (add.writer = 1; add.writer <= 3; add.writer++) {
+        (void)succeed(net, 0, &add);
+        assert_int_equal(succeed(net, 1, &versions)->items, add.writer);
+        for (unsigned i = 0; i < add.writer; i++)
+            assert_int_equal(net->reply.numbers[i], add.writer - i);
+        net_run(net, 2000);
+        assert_int_equal(net->peers[0].node->keys, rows + add.writer);
+    }
     net_delete(net);
 }
 
