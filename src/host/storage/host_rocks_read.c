@@ -248,6 +248,42 @@ static enum status read_give_damaged(struct read_scan *scan)
     return status;
 }
 
+/* Reads a range that can hold only one key. A point read uses the Bloom filters, whereas an
+ * iterator seeks in every level. */
+static enum status read_one(struct read_scan *scan)
+{
+    const struct store_range *range = &scan->range;
+    struct host_rocks *rocks = scan->rocks;
+    struct store_row row = {.family = range->family, .key = range->from};
+    struct store_pin pin;
+    enum status status = host_rocks_get_by(
+        rocks, range->is_passing ? rocks->settings.read_passing : rocks->settings.read_blocking,
+        &row, &pin);
+
+    if (status != STATUS_OK)
+        return status == STATUS_MISSING ? STATUS_END : status;
+    row.value = pin.value;
+    status = read_give(scan, row);
+    host_rocks_release(rocks, &pin);
+    return status;
+}
+
+static enum status read_many(struct read_scan *scan)
+{
+    enum status status;
+
+    while ((status = read_iterate(scan, scan->range.until, true)) == STATUS_BAD &&
+           (status = read_give_damaged(scan)) == STATUS_END)
+        continue;
+    return status;
+}
+
+static bool range_is_one_key(const struct store_range *range)
+{
+    return range->until.size == range->from.size + 1 && range->until.data[range->from.size] == 0 &&
+           slice_has_prefix(range->until, range->from);
+}
+
 enum status host_rocks_scan(void *context, const struct store_range *range, store_visit *visit,
                             void *visit_context)
 {
@@ -263,9 +299,7 @@ enum status host_rocks_scan(void *context, const struct store_range *range, stor
     if (range->drops_caches)
         rocks->reclaim.is_cache_drop_due = true;
     group = host_punch_enter(&rocks->ledger.punch);
-    while ((status = read_iterate(&scan, range->until, true)) == STATUS_BAD &&
-           (status = read_give_damaged(&scan)) == STATUS_END)
-        continue;
+    status = range_is_one_key(range) ? read_one(&scan) : read_many(&scan);
     host_punch_leave(&rocks->ledger.punch, group);
     return status;
 }

@@ -5,7 +5,8 @@
  * So the scan asks all replicas if it can. Otherwise a strong key is final only if a Paxos round
  * has closed it. A backup reads each key once, so a quorum is enough for it.
  *
- * In a `together` namespace, every stored row is chosen, and the barrier has closed all keys. */
+ * In a `together` namespace, every stored row is chosen, and the barrier has closed all keys. A
+ * quorum is therefore enough. */
 #include "node_bulk_impl.h"
 
 #define ALL_US INSTANT_S(1) /* then a scan stops waiting for all replicas */
@@ -19,7 +20,10 @@ bool node_scan_is_doubt(struct slice object)
 
 void node_scan_widen(struct node *node, struct node_task *task, struct quorum_request *request)
 {
-    SCAN(task)->asks_all = task->op.at != 0 && !SCAN(task)->asks_quorum && !task->op.scan.is_backup;
+    bool is_closed = task->op.at > HISTORY_ANY_TIME && node_space_is_together(node, task->op.ns);
+
+    SCAN(task)->asks_all =
+        task->op.at != 0 && !SCAN(task)->asks_quorum && !task->op.scan.is_backup && !is_closed;
     for (uint8_t i = 0; i < request->owner_count; i++)
         SCAN(task)->asks_all &= request->owners[i].is_reachable;
     if (!SCAN(task)->asks_all)
