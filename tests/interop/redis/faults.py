@@ -52,15 +52,15 @@ class Client:
 
 
 @contextmanager
-def killing(victims: list[int]) -> Iterator[list[int]]:
-    """Kills and restarts these peers in turn, one every KILL_S seconds, while the block runs.
+def killing(victims: list[int], period_s: float = KILL_S) -> Iterator[list[int]]:
+    """Kills and restarts these peers in turn, one in each period, while the block runs.
     Yields the growing list of the peers that were killed."""
     over = threading.Event()
     killed: list[int] = []
 
     def kill_peers() -> None:
         for peer in itertools.cycle(victims):
-            if over.wait(KILL_S - DOWN_S):
+            if over.wait(period_s - DOWN_S):
                 return
             killed.append(peer)
             for script, seconds in (("kill", DOWN_S), ("restart", 0)):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Unmodified job queues with the producer and the workers at different peers.
 
-    queues.py [bull] [bullmq] [sidekiq] [celery] [healthy] [kills] [worker-kills]
+    queues.py [bull] [bullmq] [sidekiq] [celery] [healthy] [kills] [sequencer] [worker-kills]
 
     QUEUE_JOBS=50000      jobs in each run
     PLACEMENT=spread      or together; without it, the database has the default of a new cluster
@@ -11,6 +11,8 @@ Each library runs in these scenarios, each time on a new cluster of three peers:
 healthy        Every job must run exactly once.
 kills          Every ten seconds a peer is killed and restarted, beginning with the database's first
                owner (its sequencer). Every job must run at least once.
+sequencer      Like `kills`, but every five seconds, and always the first owner. No client is
+               connected to it.
 worker-kills   Only for Sidekiq and Celery; see below.
 
 A producer repeats a call until it is acknowledged, so a job can run twice after a kill. Bull and
@@ -35,7 +37,7 @@ from collections import Counter
 from contextlib import ExitStack, nullcontext, suppress
 from pathlib import Path
 
-from faults import killing
+from faults import KILL_S, killing
 from programs import BUILD, HERE, PEERS, PYTHON, ROOM, cluster
 
 JOBS = int(os.environ.get("QUEUE_JOBS", "50000"))
@@ -50,7 +52,7 @@ QUEUES = {
     "celery": [*PYTHON, f"{HERE}/python/celery_jobs.py"],
 }
 POPS_IN_FLIGHT = {"sidekiq": 8, "celery": 1}  # at most, for each worker that uses BRPOP
-SCENARIOS = ["healthy", "kills", "worker-kills"]
+SCENARIOS = ["healthy", "kills", "sequencer", "worker-kills"]
 
 Process = subprocess.Popen[bytes]
 
@@ -132,9 +134,12 @@ def run(name: str, scenario: str) -> bool:
         victims, workers = [first, second, third], [first, third]
         if scenario == "kills" and name in POPS_IN_FLIGHT:
             victims, workers = [first, second], [third, third]
+        period_s = KILL_S
+        if scenario == "sequencer":
+            victims, workers, period_s = [first], [second, third], 5
         rate = JOBS / FAULTS_S if has_faults else 1e9
         begun = time.monotonic()
-        with killing(victims) if has_faults else nullcontext([]) as killed:
+        with killing(victims, period_s) if has_faults else nullcontext([]) as killed:
             for peer in workers:
                 start([*QUEUES[name], "work", ports[peer]], log, done, stack)
             producer = start([*QUEUES[name], "produce", ports[second], str(JOBS), str(rate)], log,
