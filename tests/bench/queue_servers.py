@@ -47,6 +47,7 @@ class Peers(Cluster):
     def cli(self, *words: str) -> subprocess.CompletedProcess[str]:
         address = f"http://127.0.0.1:{self[0]['http']}"
         return subprocess.run([f"{self.build}/gossamer", "--addr", address, "-o", "json", *words],
+                              env=os.environ | {"GOSSAMER_TOKEN": self.token},
                               capture_output=True, text=True, check=False)
 
     def start(self):

@@ -4,7 +4,7 @@
     tests/bench/queues.py [BUILD]     a directory with gossamerd and gossamer
 
     PARTS="bullmq scan"   any of: bullmq sidekiq celery rq cache scan commands collections peers
-                          size syncs failover
+                          size syncs failover costs
     HISTORY=1d            of the Redis databases, as an application has it; or off
     ROUNDS=2 SECONDS=1.5  rounds of each row, and the length of each measurement
     QUICK=1               one round of one second, of the first eight parts, only at a follower
@@ -32,6 +32,7 @@ from functools import partial
 from pathlib import Path
 
 import queue_clients
+import queue_costs
 from queue_clients import ClientError, Rate
 from queue_servers import HISTORY, Peers, Target, replicated_redis
 
@@ -367,8 +368,22 @@ def failover() -> None:
                       sum(failed for _, failed in trials))
 
 
+def costs() -> None:
+    def rows(peers: Peers) -> Iterator[queue_costs.Row]:
+        yield queue_costs.job_bytes(peers, LIBRARIES, SECONDS)
+        yield queue_costs.history_bytes(peers)
+        yield from queue_costs.whole_database(peers)
+
+    with Peers(BUILD, 3, PLACEMENT) as peers:
+        print_header("Costs of all three peers, including their deferred work.",
+                     "Measurement", "Result", "At most")
+        for title, result, wanted in rows(peers):
+            print_row(title, f"{result:,.0f}{' (missed)' if result > wanted else ''}", wanted)
+
+
 def main() -> int:
-    others = {"peers": more_peers, "size": more_keys, "syncs": syncs, "failover": failover}
+    others = {"peers": more_peers, "size": more_keys, "syncs": syncs, "failover": failover,
+              "costs": costs}
     parts = os.environ.get("PARTS", "").split() or [*RATES, *(() if QUICK else others)]
     if unknown := set(parts) - {*RATES, *others}:
         sys.exit(f"unknown PARTS: {' '.join(sorted(unknown))}\n\n{__doc__}")
