@@ -96,16 +96,19 @@ struct redis_extent {
 };
 /* Consecutive entries of a sequence. */
 struct redis_block {
-    const uint8_t *data;     /* NULL: its chunk has not been read yet */
-    struct redis_page *page; /* the chunk that has these bytes at `from`; NULL: it is inline */
-    uint32_t from;
+    /* A search reads only the first four fields, so that it needs one cache line of each block. */
+    const uint8_t *data; /* NULL: its chunk has not been read yet */
+    struct redis_block *child[2];
     uint32_t size, count;
+    struct redis_block *parent;
+    struct redis_extent left; /* of the subtree child[0] */
+    struct redis_page *page;  /* the chunk that has these bytes at `from`; NULL: it is inline */
+    uint32_t from;
     uint32_t capacity; /* 0: the bytes are borrowed, and are copied before a change */
     /* Entry i begins at starts[i] - starts[0]. NULL: the block has not been indexed yet. */
     uint32_t *starts, start_capacity;
     uint32_t priority;
-    struct redis_extent left; /* of the subtree child[0] */
-    struct redis_block *child[2], *parent, *previous, *next;
+    struct redis_block *previous, *next;
 };
 struct redis_tree {
     struct redis_block *root, *first, *last;

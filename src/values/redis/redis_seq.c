@@ -278,12 +278,16 @@ bool redis_seq_find(const struct redis_seq *seq, struct slice key, struct redis_
     uint32_t low = 0, high;
 
     for (struct redis_block *block = seq->tree->root; block;) {
-        bool is_before;
+        bool is_before = block == seq->tree->first;
 
-        *at = (struct redis_at){.block = block};
-        if (block->previous && !redis_seq_has(seq, block))
+        /* These cache misses overlap with that of the block's first key. */
+        __builtin_prefetch(block->child[0]);
+        __builtin_prefetch(block->child[1]);
+        if (!is_before && !redis_seq_has(seq, block)) {
+            *at = (struct redis_at){.block = block};
             return false;
-        is_before = !block->previous || seq_compare(block, 0, key) <= 0;
+        }
+        is_before = is_before || seq_compare(block, 0, key) <= 0;
         found = is_before ? block : found;
         block = block->child[is_before];
     }
