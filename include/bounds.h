@@ -14,9 +14,10 @@
 #define CRDT_LEVELS_MAX 8              /* maps inside maps */
 #define VALUE_SIZE_MAX (8u << 20)      /* bytes; hard ceiling of http.value_max */
 #define ANSWERS_SIZE_MAX                                                                           \
-    (VALUE_SIZE_MAX + 4096u)          /* bytes of an edit's answers: a value, framed               \
-                                       */
-#define VALUE_SIZE_DEFAULT (1u << 20) /* bytes; http.value_max */
+    (VALUE_SIZE_MAX + 4096u)             /* bytes of an edit's answers: a value, framed            \
+                                          */
+#define VALUE_SIZE_DEFAULT (1u << 20)    /* bytes; http.value_max */
+#define TRANSACTION_SIZE_MAX (64u << 20) /* bytes of a Redis program that a sequencer runs */
 #define LOG_TAIL_SIZE_MAX (VALUE_SIZE_MAX + (1u << 20)) /* bytes: any row, and replies */
 #define META_SIZE_MAX 4096     /* bytes of encoded metadata: 2 KiB of the user's, types, framing */
 #define META_GIVEN_MAX 3840    /* of those in a write; the core adds locks and the state of Paxos */
@@ -91,8 +92,8 @@
 #define FRAME_HEADER_SIZE 18      /* and of one that does */
 #define FRAME_CHUNK_MAX                                                                            \
     16384 /* bytes of a frame's body in one record: a value never delays a ping */
-#define FRAME_BODY_MAX (OBJECT_SIZE_MAX + 65536u) /* bytes of one reassembled message */
-#define CONTROL_SIZE_MAX (1u << 20)               /* bytes of a control message */
+#define FRAME_BODY_MAX (TRANSACTION_SIZE_MAX + 65536u) /* bytes of one reassembled message */
+#define CONTROL_SIZE_MAX (1u << 20)                    /* bytes of a control message */
 #define RECORD_SENT_SIZE 8           /* bytes in front of the frames of a record: when it left */
 #define SEEDS_MAX 64                 /* no reason but a bound */
 #define MESSAGES_PER_DATAGRAM_MAX 64 /* the smallest message takes 20 bytes */
@@ -256,8 +257,8 @@
 #define RESTORE_BODY_MAX (OBJECT_SIZE_MAX + 65536u) /* bytes of one request: any row fits */
 #define SCAN_BYTES_MAX (1u << 20) /* bytes of one page of rows, unless one row is larger */
 #define LIST_BYTES_MAX                                                                             \
-    (8u * FRAME_BODY_MAX) /* bytes of unmerged pages held by all listings and scans together: the  \
-                             largest object from every owner of two quorums of 7 */
+    (8u * RESTORE_BODY_MAX) /* bytes of unmerged pages held by all listings and scans together:    \
+                             the largest object from every owner of two quorums of 7 */
 
 _Static_assert(KAD_K >= KAD_BETA, "a bucket can fill one answer");
 _Static_assert(SELF_RECORD_SIZE_MAX + 200 + DATAGRAM_OVERHEAD <= DATAGRAM_SIZE_MAX,

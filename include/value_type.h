@@ -159,6 +159,8 @@ struct value_ops {
     /* Returns the whole body for which a summary stands. With `call->chunks`, a large collection
      * moves entries into new chunks, as far as it can without the missing ones. */
     struct slice (*encode)(const struct value_call *call, struct slice summary);
+    /* Reads the chunks that `encode` may have to rewrite, and returns whether none is missing. */
+    bool (*load)(const struct value_call *call);
     /* Returns the size of that body if no entries move, and the bytes of memory in use. */
     size_t (*encoded_size)(const struct value_open *open);
     size_t (*memory)(const struct value_open *open);

@@ -26,3 +26,27 @@ TEST(test_a_reply_may_be_larger_than_a_message)
     }
     free(reply);
 }
+
+TEST(test_a_transaction_may_be_larger_than_a_tail)
+{
+    static const char set[] = "*3\r\n$3\r\nSET\r\n$5\r\nbig%02u\r\n$1000000\r\n";
+    int fd = redis_connect(ports[1]);
+    char *value = malloc(1000002), head[64];
+
+    memset(value, 'v', 1000000);
+    memcpy(value + 1000000, "\r\n", 2);
+    assert_string_equal(redis_ask(fd, "MULTI"), "+OK\r\n");
+    for (unsigned i = 0; i < 20; i++) {
+        redis_send(fd, head, (size_t)snprintf(head, sizeof head, set, i));
+        redis_send(fd, value, 1000002);
+        assert_int_equal(recv(fd, head, 9, MSG_WAITALL), 9);
+        assert_memory_equal(head, "+QUEUED\r\n", 9);
+    }
+    assert_memory_equal(redis_ask(fd, "EXEC"), "*20\r\n+OK\r\n", 10);
+    close(fd);
+    fd = redis_connect(ports[0]);
+    assert_string_equal(redis_ask(fd, "STRLEN big00"), ":1000000\r\n");
+    assert_string_equal(redis_ask(fd, "STRLEN big19"), ":1000000\r\n");
+    close(fd);
+    free(value);
+}

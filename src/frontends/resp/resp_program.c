@@ -371,7 +371,8 @@ static void program_refuse(struct resp_call *call, const struct result *result)
     else if (result->status == STATUS_TOO_LARGE)
         (void)resp_fault(call, PROBLEM_TOO_LARGE,
                          "the command, script or transaction uses too many keys (50,000 are always "
-                         "possible), changes more than 8 MiB, or has a reply above 64 MiB");
+                         "possible), changes more than 64 MiB (8 MiB with placement=spread), or "
+                         "has too large a reply");
     else
         (void)resp_refused(call, result);
 }

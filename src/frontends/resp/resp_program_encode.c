@@ -28,7 +28,7 @@ bool resp_program_is_needed(const struct resp_call *call)
 static bool encode_fits(struct encoder *encoder, bool has_fitted)
 {
     return has_fitted || edge_refuse(encoder->call.fault, PROBLEM_TOO_LARGE,
-                                     "the command exceeds the maximum size of 8 MiB");
+                                     "a transaction is limited to 64 MiB");
 }
 
 static bool encode_script(struct encoder *encoder)
@@ -229,7 +229,7 @@ bool resp_program_encode(struct resp_call *first, bool is_prepared)
     size_t size = 0;
 
     buffer_clear(encoder.out, EDGE_KEEP_MAX);
-    encoder.out->max = 3 * RESP_COMMAND_MAX; /* the command, its scripts and the watched keys */
+    encoder.out->max = TRANSACTION_SIZE_MAX;
     program->members[0] = (struct program_member){first->command, first->count, 0};
     program->count = 1;
     program->units = 0;
@@ -243,7 +243,7 @@ bool resp_program_encode(struct resp_call *first, bool is_prepared)
                 break;
         }
     program->count = count;
-    program->is_local |= size > (program->is_needed ? VALUE_SIZE_MAX : PROGRAM_DIRECT_MAX);
+    program->is_local |= !program->is_needed && size > PROGRAM_DIRECT_MAX;
     encoder.out->size = size;
     resp_args(first); /* reading the others has overwritten them */
     return program->units > 0;

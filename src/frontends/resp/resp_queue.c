@@ -30,7 +30,8 @@ static struct resp_queue *queue_open(struct resp_call *call, size_t size)
     if (!edge_budget_keeps(call->conn, resp_queue_held(call->resp), 2 * size))
         return NULL;
     if (!call->resp->queue && (call->resp->queue = calloc(1, sizeof(struct resp_queue))))
-        call->resp->queue->watched.max = call->resp->queue->words.max = VALUE_SIZE_MAX;
+        *call->resp->queue =
+            (struct resp_queue){.watched.max = VALUE_SIZE_MAX, .words.max = TRANSACTION_SIZE_MAX};
     if (!call->resp->queue)
         (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     return call->resp->queue;
@@ -89,7 +90,7 @@ bool resp_queue_add(struct resp_call *call)
     }
     out = buffer_writer(&queue->words, size);
     if (!out.data)
-        return edge_refuse(call->fault, PROBLEM_TOO_LARGE, "a transaction is limited to 8 MiB");
+        return edge_refuse(call->fault, PROBLEM_TOO_LARGE, "a transaction is limited to 64 MiB");
     write_u32(&out, call->count);
     redis_call_put(&out, call->args, call->count);
     queue->words.size += size;

@@ -18,12 +18,12 @@
 #include "os/host_sys.h"
 #include "core/host_watch.h"
 
-#define UNSENT_MAX (64u << 20)   /* bytes a slow peer may owe us: a few large values */
-#define UNSENT_KEEP (64u << 10)  /* bytes of empty room kept */
-#define SILENT_MS 10000          /* sent and never acknowledged: there is no way any more */
-#define PARTS_MAX 64u            /* slices of one call */
-#define INBOUND_MAX 512u         /* connections others made */
-#define STRANGERS_PER_SOURCE 16u /* unproven connections of one address, loopback excepted */
+#define UNSENT_MAX (2 * FRAME_BODY_MAX) /* bytes that may wait for a slow peer */
+#define UNSENT_KEEP (64u << 10)         /* bytes of empty room kept */
+#define SILENT_MS 10000                 /* sent and never acknowledged: there is no way any more */
+#define PARTS_MAX 64u                   /* slices of one call */
+#define INBOUND_MAX 512u                /* connections others made */
+#define STRANGERS_PER_SOURCE 16u        /* unproven connections of one address, loopback excepted */
 #define STRANGER_US INSTANT_S(6) /* the node ends a handshake after 5 s: older ones are proven */
 #define ACCEPTS_MAX 16u          /* per turn: the handshake costs us more than them */
 #define PAUSE_US INSTANT_MS(100) /* without descriptors a ready listener would spin the loop */
@@ -39,6 +39,7 @@ struct host_link {
     bool is_failed;     /* in in_failed; nothing is written any more */
     enum status reason; /* why it failed */
     struct buffer unsent;
+    size_t written;      /* bytes at the start of `unsent` that are no longer needed */
     struct iovec *parts; /* owned; of this turn, bytes belong to the effects */
     unsigned count, capacity;
     struct list in_links, in_dirty, in_failed;
@@ -213,8 +214,9 @@ static void host_link_read(struct host_link *link)
 static void host_link_write_rest(struct host_link *link)
 {
     struct event event = {.kind = EVENT_LINK_ROOM};
-    ssize_t size = host_sys_write(&link->links->host->metrics, link->io.fd, link->unsent.data,
-                                  link->unsent.size);
+    ssize_t size =
+        host_sys_write(&link->links->host->metrics, link->io.fd, link->unsent.data + link->written,
+                       link->unsent.size - link->written);
 
     if (size < 0 && errno != EAGAIN && errno != EWOULDBLOCK) {
         host_link_fail(link, STATUS_IO);
@@ -222,11 +224,15 @@ static void host_link_write_rest(struct host_link *link)
     }
     if (size <= 0)
         return;
-    buffer_consume(&link->unsent, (size_t)size);
+    link->written += (size_t)size;
+    if (link->written >= link->unsent.size / 4) { /* so that each byte moves only a few times */
+        buffer_consume(&link->unsent, link->written);
+        link->written = 0;
+    }
     if (link->unsent.size == 0)
         buffer_clear(&link->unsent, UNSENT_KEEP);
     event.room.link = link->id;
-    event.room.unsent = (uint32_t)link->unsent.size;
+    event.room.unsent = (uint32_t)(link->unsent.size - link->written);
     host_step(link->links->host, &event);
 }
 

@@ -265,7 +265,8 @@ static bool forward_stays(struct node *node, struct node_task *task)
     const struct node_peer *peer = node_peer(node, task->away.to);
 
     if (!forward_is_strong(node, &task->op) || !view || !peer || node->now >= task->deadline ||
-        node->now >= peer->heard_at + ORDER_US / 2 + QUIET_RTTS * (uint64_t)view->rtt_us ||
+        (node->now >= peer->heard_at + ORDER_US / 2 + QUIET_RTTS * (uint64_t)view->rtt_us &&
+         node->now >= peer->excused_until) ||
         (node->now >= task->away.sent + BUSY_RTTS * (uint64_t)view->rtt_us &&
          !node_op_needs_log(node, &task->op)))
         return false;
@@ -390,10 +391,14 @@ static void forward_raise_limit(struct node *node, struct node_task *task,
     node_task_begin(node, task);
 }
 
-void node_forward_extend(struct node *node, uint64_t sequencer, struct slice ns)
+void node_forward_extend(struct node *node, uint64_t sequencer, struct slice ns,
+                         uint64_t excused_us)
 {
-    instant deadline = node->now + INSTANT_MS(node->config.request_timeout_ms);
+    instant deadline = node->now + excused_us + INSTANT_MS(node->config.request_timeout_ms);
+    struct node_peer *peer = node_peer(node, sequencer);
 
+    if (peer)
+        peer->excused_until = node->now + excused_us;
     pool_each (struct node_task, task, &node->tasks) {
         if (task->id == 0 || !node_task_runs(task) || task->is_cancelled ||
             (task->kind == TASK_CLIENT && task->op.timeout_ms != 0) || task->deadline >= deadline ||
@@ -402,7 +407,7 @@ void node_forward_extend(struct node *node, uint64_t sequencer, struct slice ns)
         if (task->step == STEP_AWAY && task->away.to == sequencer)
             task->deadline = deadline;
         else if (task->step == STEP_ROUND && sequencer == node->self)
-            node_task_timed(node, task, 0);
+            node_task_timed(node, task, (uint32_t)((deadline - node->now) / 1000));
     }
 }
 
@@ -415,7 +420,7 @@ void node_forward_answered(struct node *node, uint64_t peer, const struct frame 
 
     node_history_raise(node, reply->floor);
     if (frame->request == 0)
-        node_forward_extend(node, peer, reply->object);
+        node_forward_extend(node, peer, reply->object, instant_min(reply->revision, EXTEND_US_MAX));
     if (task && forward_is_late_success(task, peer, reply)) {
         forward_outcome(node, reply, &outcome);
         node_hot_answered(node, task, &outcome);

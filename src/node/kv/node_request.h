@@ -80,8 +80,10 @@ void node_coord_row(struct node *node, struct node_task *task, enum status statu
 bool node_forward_all_own(const struct node *node, const struct place_owners *owners);
 /* Tells whether a change that waits for a round of ours should go to another owner instead. */
 bool node_forward_returns(struct node *node, const struct node_task *task);
-/* Restarts the default timeout of the requests that wait for a long script at a sequencer. */
-void node_forward_extend(struct node *node, uint64_t sequencer, struct slice ns);
+/* Restarts the default timeout of the requests that wait for a long request at a sequencer, which
+ * may be silent for `excused_us` from now. */
+void node_forward_extend(struct node *node, uint64_t sequencer, struct slice ns,
+                         uint64_t excused_us);
 /* Fails over after a link to a peer has failed. Only the requests that were queued on the link
  * `unsent` cannot arrive: a request may be on an earlier link, or already on the next one. */
 void node_forward_lost(struct node *node, uint64_t peer, link_id unsent);

@@ -149,14 +149,37 @@ static bool log_has_rows(const struct log_entry *entry)
     return entry && blob_slice(entry->encoded).size > 0;
 }
 
+/* Makes a tail propose an entry. Apart from its page, a part leaves the log as it was. */
+static void log_describe(struct log_tail *tail, struct log_entry *entry)
+{
+    entry->encoded = node_log_entry_encode(entry);
+    entry->floor = tail->version;
+    tail->proposed = blob_slice(entry->encoded);
+    if (entry->part.size > 0) {
+        tail->redo.next_page = entry->redo.next_page;
+        tail->redo.has_work = true;
+        return;
+    }
+    tail->version = entry->version > tail->version ? entry->version : tail->version;
+    tail->keys = entry->keys;
+    tail->locks = entry->locks;
+    tail->redo = entry->redo;
+    tail->recent = blob_slice(entry->recent);
+}
+
 /* Takes the next entry from the queue, and builds the tail that proposes it. */
-static void log_seal(struct node *node, struct node_log *log, struct log_entry *entry)
+static void log_seal(struct node *node, struct node_log *log)
 {
     struct slice chosen = log->chosen ? blob_slice(log->chosen->encoded) : SLICE_NONE;
+    struct log_entry *entry = log_entry_at(&log->queue, log->queue.next);
     struct log_tail tail = log->last;
 
-    if (entry && !entry->recent)
+    if (entry && !entry->recent) {
         node_log_redo_close(node, log, entry);
+        entry = log_entry_at(&log->queue, log->queue.next); /* it may be a part now */
+    }
+    if (entry && entry->part.size > 0 && entry->puts.size == 0)
+        node_log_redo_fill_part(log, entry);
     if (entry && entry->size + chosen.size <= LOG_ENTRY_SIZE_MAX) {
         list_remove(&entry->in_log);
         log->queued_size -= entry->size;
@@ -164,14 +187,7 @@ static void log_seal(struct node *node, struct node_log *log, struct log_entry *
         if (!entry->needs_write && node->now < log->flush_at &&
             (list_is_empty(&entry->barriers) || !log->chosen))
             return;
-        entry->encoded = node_log_entry_encode(entry);
-        entry->floor = tail.version;
-        tail.version = entry->version > tail.version ? entry->version : tail.version;
-        tail.keys = entry->keys;
-        tail.locks = entry->locks;
-        tail.proposed = blob_slice(entry->encoded);
-        tail.redo = entry->redo;
-        tail.recent = blob_slice(entry->recent);
+        log_describe(&tail, entry);
     }
     tail.id = prng_next(&node->prng) | 1;
     tail.stable = log->chosen              ? log->chosen->floor
@@ -236,7 +252,7 @@ static void log_drive(struct node *node, struct node_log *log)
         return;
     }
     if (log->state != LOG_FOLLOWING)
-        log_seal(node, log, log_entry_at(&log->queue, log->queue.next));
+        log_seal(node, log);
     log->driver = driver->id;
     log->driven_at = node->now;
     node_task_hash(node, driver);
@@ -365,6 +381,8 @@ static void log_commit(struct node *node, struct node_log *log, struct list *don
     blob_drop(&log->next);
     log->proposed = NULL;
     metric_add(&node->metrics, METRIC_LOG_ENTRIES, entry && entry->has_changes);
+    if (log->queued_size > LOG_ENTRY_SIZE_MAX) /* the queue may take longer than a timeout */
+        node_log_keep_alive(node, log);
     if (log_has_rows(entry)) {
         log->chosen = entry;
         list_move_all(done, &entry->waiters);

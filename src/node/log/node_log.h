@@ -8,6 +8,7 @@
  *   install     To write the rows of a chosen entry into a replica's store.
  *   trust       The sequencer's knowledge that its store has all earlier entries of a partition.
  *   change      What one request has done to one key.
+ *   part        An entry with a piece of the changes of a later one, which are too many for a tail.
  *   redo log    The committed changes that no row has yet, and the replies for retries.
  *   dirty       Said of a key with such changes.
  *   checkpoint  To add the row of a dirty key to an entry.
@@ -26,7 +27,9 @@
 
 #include "runtime/node_core.h"
 
-#define LOG_CHANGES_SIZE_MAX (VALUE_SIZE_MAX + 16384u) /* that a request may add to an entry */
+#define LOG_CHANGES_SIZE_MAX (VALUE_SIZE_MAX + 16384u) /* that a checkpoint may add to an entry */
+/* Bytes of the changes of one request. They have more framing than its commands. */
+#define LOG_COMMIT_SIZE_MAX (2 * TRANSACTION_SIZE_MAX)
 #define LOG_KEYS_UNKNOWN UINT64_MAX
 
 struct node_log;

@@ -7,6 +7,7 @@
 
 /* Bytes of a key's changes, and of its row without new chunks. A row and a run then always fit. */
 #define KEY_SIZE_LIMIT (3u << 20)
+#define COLD_SIZE_LIMIT (KEY_SIZE_LIMIT + (256u << 10))
 #define DIRTY_MAX 16384u    /* keys; a barrier waits for them all */
 #define ROWS_PER_ENTRY 256u /* more than it has changed keys */
 #define ROWS_PER_BARRIER 1024u
@@ -72,6 +73,28 @@ static struct node_task *checkpoint_detach(struct node *node, struct node_task *
     return holder;
 }
 
+/* Returns whether a collection is too large for a row until its chunks have been read and can be
+ * rewritten. That happens when the changes of a large request are replayed. */
+static bool checkpoint_awaits_chunks(struct node *node, struct node_log *log, struct log_row *row,
+                                     struct node_task *round)
+{
+    struct value_call call;
+
+    if (node->value_type->encoded_size(row->key.now.open) <= COLD_SIZE_LIMIT)
+        return false;
+    call = node_value_call(node, 0);
+    call.open = &row->key.now.open;
+    call.chunks = node_chunks_store(node, round);
+    if (node->value_type->load(&call))
+        return false;
+    node_chunks_prefetch(node, round);
+    node_chunks_free(round);
+    node_log_row_charge(node, row);
+    log->missed = NULL;
+    log->chunks_missed_at = node->now;
+    return true;
+}
+
 bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row *row,
                          bool is_replaced)
 {
@@ -85,7 +108,8 @@ bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row
                               .writer =
                                   has_run || row->last.previous.actor == 0 ? 0 : row->last.writer};
 
-    if (!is_replaced && node_tasks_active(node) >= node_tasks_max(node) / 16 * 15)
+    if (!is_replaced && (node_tasks_active(node) >= node_tasks_max(node) / 16 * 15 ||
+                         checkpoint_awaits_chunks(node, log, row, &round)))
         return false;
     if (has_run)
         node_log_run_put(node, log, row);
@@ -156,12 +180,21 @@ static bool checkpoint_has_capacity(const struct node_log *log)
     return !entry || (!entry->recent && entry->size < LOG_ENTRY_SIZE / 2);
 }
 
+/* Returns whether checkpoints lag so far that requests must wait for them. Those of a large request
+ * would stall the others for seconds, so they may lag further. */
+static bool checkpoint_is_behind(const struct log_redo *redo, const struct log_row *oldest)
+{
+    return redo->dirty_count > DIRTY_MAX + redo->backlog ||
+           oldest->first_page + REDO_SLACK + redo->backlog / ROWS_PER_ENTRY < redo->excess_page;
+}
+
 /* Returns false if keys are left for the next entry. */
 static bool checkpoint_keys(struct node *node, struct node_log *log, bool scans, bool is_idle)
 {
     struct log_redo *redo = &log->redo;
     bool has_barriers = !list_is_empty(&log->barriers);
-    uint32_t left = redo->unlogged_count + (has_barriers ? ROWS_PER_BARRIER : ROWS_PER_ENTRY);
+    uint32_t left = redo->unlogged_count +
+                    (has_barriers || redo->backlog > 0 ? ROWS_PER_BARRIER : ROWS_PER_ENTRY);
     uint64_t until = !checkpoint_may_wait(node, log) ? UINT64_MAX
                      : has_barriers                  ? log->barrier_page
                                                      : redo->excess_page;
@@ -176,9 +209,7 @@ static bool checkpoint_keys(struct node *node, struct node_log *log, bool scans,
             break;
         if (!is_pressed && !checkpoint_is_old(node, row, is_idle))
             continue;
-        /* A redo log that has fallen behind makes the requests wait instead. */
-        if ((left == 0 || !has_capacity) && redo->dirty_count <= DIRTY_MAX &&
-            row->first_page + REDO_SLACK >= redo->excess_page)
+        if ((left == 0 || !has_capacity) && !checkpoint_is_behind(redo, row))
             return false;
         freed += row->charged;
         if (!node_log_checkpoint(node, log, row, false))
@@ -205,7 +236,7 @@ static void checkpoint_release(struct node *node, struct node_log *log)
 
 void node_log_checkpoint_due(struct node *node, struct node_log *log)
 {
-    const struct log_redo *redo = &log->redo;
+    struct log_redo *redo = &log->redo;
     struct log_entry *entry = log_entry_at(&log->queue, log->queue.next);
     bool is_idle = node->now >= log->changed_at + IDLE_US;
     bool scans = node->now >= log->scan_at || (is_idle && !log->is_idle_scanned);
@@ -214,6 +245,8 @@ void node_log_checkpoint_due(struct node *node, struct node_log *log)
     if (entry && entry->has_checkpoints) /* it is waiting for its chunks */
         return;
     is_done = checkpoint_keys(node, log, scans, is_idle);
+    redo->backlog =
+        (uint32_t)instant_min(redo->backlog, redo->dirty_count + redo->unreplayed.count);
     checkpoint_release(node, log);
     if (scans && is_done) {
         log->scan_at = node->now + SCAN_US;

@@ -70,6 +70,7 @@ void node_log_entry_free(struct node *node, struct node_log *log, struct log_ent
     node_chunks_end(node, &entry->chunks_stored, CHUNKS_UNKNOWN);
     list_remove(&entry->in_log);
     buffer_close(&entry->puts);
+    buffer_close(&entry->split);
     blob_drop(&entry->recent);
     blob_drop(&entry->encoded);
     free(entry);

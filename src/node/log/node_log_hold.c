@@ -6,6 +6,8 @@
 #define ITERATION_WORK 1000000u    /* units (script.h), after which no request begins: 10 ms */
 #define HELD_SIZE_MAX (512u << 20) /* bytes of all paused requests */
 #define ALIVE_US INSTANT_MS(100)
+#define BYTES_PER_US 32u /* of a request's memory that even a slow machine commits */
+#define EXCUSED_US_MAX INSTANT_S(3)
 
 static void hold_continue_by(struct node *node, struct node_log *log, instant when)
 {
@@ -54,19 +56,22 @@ void node_log_unhold(struct node *node, struct node_log *log, struct list *waite
     hold_resume(node, log);
 }
 
-/* The requests that wait for a hold must neither time out nor fail over. A reply to no request
- * reports this to their entry peers. */
-static void hold_keep_alive(struct node *node, struct node_log *log)
+/* The notice is a reply to no request. A commit cannot pause, and takes a time that depends on its
+ * size, so the notice also excuses a silence of that length. */
+void node_log_keep_alive(struct node *node, struct node_log *log)
 {
-    struct message notice = {.kind = MESSAGE_OP_REPLY, .op_reply.object = log->ns};
+    size_t size = log->hold ? log->hold->size : 0;
+    uint64_t excused_us = instant_min(size / BYTES_PER_US, EXCUSED_US_MAX);
+    struct message notice = {.kind = MESSAGE_OP_REPLY,
+                             .op_reply = {.object = log->ns, .revision = excused_us}};
     bool has_just_begun = node->now >= log->alive_at + INSTANT_S(1);
 
     if (node->now < log->alive_at)
         return;
     log->alive_at = node->now + ALIVE_US;
-    if (has_just_begun)
+    if (has_just_begun && excused_us < ALIVE_US && log->hold)
         return;
-    node_forward_extend(node, node->self, log->ns);
+    node_forward_extend(node, node->self, log->ns, excused_us);
     list_each (struct node_peer, peer, &node->peer_list, in_peers)
         if (peer->link && peer->link->state == LINK_READY)
             node_send_reply(node, peer->id8, 0, &notice);
@@ -82,7 +87,7 @@ bool node_log_continue(struct node *node, struct node_log *log)
         return false;
     log->continue_at = INSTANT_NEVER;
     if (log->hold) {
-        hold_keep_alive(node, log);
+        node_log_keep_alive(node, log);
         node_log_rows_trim(node, log);
         hold_resume(node, log);
     }

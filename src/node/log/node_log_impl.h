@@ -96,6 +96,9 @@ struct log_entry {
     uint64_t installer;     /* the id of the tail in which it is the chosen entry */
     struct list waiters, barriers;
     struct list chunks_new, chunks_writing, chunks_stored; /* from node_chunks_detach */
+    struct buffer split;                                   /* the records that its parts carry */
+    struct slice part; /* a piece of those, if it is a part. It has the number of their entry. */
+    bool is_first_part;
     bool needs_write; /* it changes the tail, even if it has no rows */
     bool has_changes, has_checkpoints, adds_data;
     bool is_undated;  /* a change was made without history */
@@ -191,12 +194,15 @@ struct node_log {
         size_t unlogged_size; /* of those changes, and of the new replies */
         size_t dirty_size;    /* bytes of all changes */
         uint32_t dirty_count, unlogged_count;
+        uint32_t backlog;         /* the dirty keys that large requests have added, at most */
         uint64_t excess_page;     /* the pages before this make it too long */
         struct buffer page_sizes; /* u64 for each page from there on */
         size_t size;              /* their sum */
         /* node_log_recovery.c */
         uint64_t read_page; /* the next one to read */
         bool is_read;
+        struct buffer parts;   /* the bytes since the last RECORD_BEGIN */
+        uint64_t parts_page;   /* the page of that record plus 1; 0: there was none */
         struct map unreplayed; /* name -> struct buffer: changes whose row is not loaded yet */
         instant load_at;
     } redo;
@@ -204,6 +210,7 @@ struct node_log {
     struct list barriers;  /* that wait; coord.next has the time and the `barrier_page` of each */
     uint64_t barrier_page; /* the changes of those are in the pages before this */
     instant changed_at, scan_at, checkpoint_at;
+    instant chunks_missed_at; /* when a checkpoint last had to wait for chunks */
     bool is_idle_scanned;
     /* node_log_names.c */
     struct list walks;
@@ -327,6 +334,8 @@ bool node_log_is_busy(const struct node_log *log);
 /* Starts the namespace's share of a loop iteration, and continues its paused request. Returns
  * whether its waiters are due. */
 bool node_log_continue(struct node *node, struct node_log *log);
+/* Notifies the entry peers that the log is making progress, so that their requests keep waiting. */
+void node_log_keep_alive(struct node *node, struct node_log *log);
 /* Ends a paused request without a commit, and moves its task to `waiters`. */
 void node_log_unhold(struct node *node, struct node_log *log, struct list *waiters);
 
@@ -444,7 +453,14 @@ uint64_t node_log_row_gone(const struct log_row *row);
 
 /* --- node_log_redo.c */
 
-enum log_record_kind { RECORD_CHANGES, RECORD_CHECKPOINT, RECORD_REPLY };
+enum log_record_kind {
+    RECORD_CHANGES,
+    RECORD_CHECKPOINT,
+    RECORD_REPLY,
+    RECORD_BEGIN,
+    RECORD_MORE,
+    RECORD_END,
+};
 struct log_record {
     enum log_record_kind kind;
     struct slice name, bytes;
@@ -462,6 +478,8 @@ bool node_log_redo_has_garbage(const struct node_log *log);
 /* Adds the open entry's changes and replies to the redo log, deletes the pages that are no longer
  * needed, and closes the entry. */
 void node_log_redo_close(struct node *node, struct node_log *log, struct log_entry *entry);
+/* Adds its page to a part that is about to be proposed. */
+void node_log_redo_fill_part(struct node_log *log, struct log_entry *part);
 
 /* --- node_log_recovery.c */
 
@@ -475,7 +493,7 @@ void node_log_recovery_clear(struct node_log *log);
 /* Returns the row that a dirty key has now, without moving entries into chunks. */
 struct blob *node_log_current_row(struct node *node, struct log_row *row);
 /* Checkpoints a dirty key. With `is_replaced`, it writes node_log_current_row, and a round's row
- * must follow. False: no task is free. */
+ * must follow. False: no task is free, or chunks are being read. */
 bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row *row,
                          bool is_replaced);
 /* Returns whether a key must be checkpointed before it changes again. */

@@ -34,18 +34,49 @@ static void recovery_add(struct node_log *log, const struct log_record *record)
         ensure_unreachable();
 }
 
-static void recovery_read(struct node *node, struct node_log *log, struct slice records)
+/* Reads records that belong to a page, or begin there. */
+static void recovery_read(struct node *node, struct node_log *log, struct slice records,
+                          uint64_t page)
 {
     struct reader in = reader_over(records);
     struct log_record record;
 
     while (node_log_redo_take(&in, &record))
         if (record.kind == RECORD_REPLY)
-            node_log_reply_recover(node, log, &record, log->redo.read_page);
+            node_log_reply_recover(node, log, &record, page);
         else if (record.kind == RECORD_CHECKPOINT)
             node_log_changes_free(map_remove(&log->redo.unreplayed, record.name));
         else if (store_name_is_sound(record.name) && !store_name_is_element(record.name))
             recovery_add(log, &record);
+}
+
+static void recovery_drop_parts(struct log_redo *redo)
+{
+    buffer_clear(&redo->parts, 0);
+    redo->parts_page = 0;
+}
+
+/* Parts without an END were never committed. Those without a BEGIN are no longer needed. */
+static void recovery_read_page(struct node *node, struct node_log *log, struct slice records)
+{
+    struct log_redo *redo = &log->redo;
+    struct reader in = reader_over(records);
+    struct log_record first;
+
+    if (!node_log_redo_take(&in, &first) || first.kind < RECORD_BEGIN) {
+        recovery_read(node, log, records, redo->read_page);
+        return;
+    }
+    if (first.kind == RECORD_BEGIN) {
+        recovery_drop_parts(redo);
+        redo->parts_page = redo->read_page + 1;
+    }
+    if (redo->parts_page != 0 && !buffer_append(&redo->parts, first.bytes.data, first.bytes.size))
+        ensure_unreachable();
+    if (first.kind == RECORD_END) {
+        recovery_read(node, log, buffer_slice(&redo->parts), redo->parts_page - 1);
+        recovery_drop_parts(redo);
+    }
 }
 
 static struct log_row *recovery_page(struct node *node, struct node_log *log, uint64_t page)
@@ -66,10 +97,12 @@ static bool recovery_read_pages(struct node *node, struct node_log *log)
            (row = recovery_page(node, log, redo->read_page));
          redo->read_page++) {
         if (crdt_object_decode(blob_slice(row->value), &object) == STATUS_OK &&
-            !crdt_object_is_dead(&object, 0))
-            recovery_read(node, log, object.values[0].body);
-        else
+            !crdt_object_is_dead(&object, 0)) {
+            recovery_read_page(node, log, object.values[0].body);
+        } else {
             log_note_loss(log);
+            recovery_drop_parts(redo);
+        }
         node_log_redo_count(node, log, row->value->size);
         node_log_row_free(node, log, row);
     }
@@ -109,10 +142,12 @@ enum status node_log_recover(struct node *node, struct node_log *log)
         redo->load_at = node->now + LOAD_AGAIN_US;
         if (failure != STATUS_OK || !recovery_read_pages(node, log))
             return failure;
-        recovery_read(node, log, log->last.recent);
+        recovery_drop_parts(redo);
+        recovery_read(node, log, log->last.recent, redo->read_page);
         if (!buffer_append(&redo->recent, log->last.recent.data, log->last.recent.size))
             ensure_unreachable();
         redo->is_read = true;
+        redo->backlog = redo->unreplayed.count;
         node_log_resume(node, &log->waiters, &(struct node_outcome){.status = STATUS_COLD});
     }
     if (failure != STATUS_OK && redo->unreplayed.count > 0)

@@ -7,7 +7,11 @@
  * the earlier ones of that key, whose row may since have been deleted and collected.
  *
  * The recent records are a part of the tail. When they reach PAGE_SIZE_MIN, they become a page: the
- * row `namespace 0 0 J number` in LOG_NAMESPACE, which an entry installs like any other row. */
+ * row `namespace 0 0 J number` in LOG_NAMESPACE, which an entry installs like any other row.
+ *
+ * If they are too large for a tail, they are cut into the bytes of a BEGIN record and of MORE
+ * records, each in the page of a part. They count only when their own entry adds a page with an END
+ * record. */
 #include "node_log_impl.h"
 
 #define PAGE_SIZE_MIN 4096u
@@ -15,12 +19,13 @@
 #define REDO_SIZE_MAX (16u << 20)
 #define REDO_PAGES_MAX 1024u
 #define PAGES_DELETED_MAX 256u /* by one entry */
+#define PART_SIZE (4u << 20)   /* two of them fit into a tail */
 #define RECENT_KEPT (1u << 20) /* bytes of the buffer */
 
-void node_log_redo_put(struct node_log *log, const struct log_record *record)
+static void redo_put(struct buffer *records, const struct log_record *record)
 {
-    struct writer out = buffer_writer(&log->redo.recent,
-                                      LOG_RECORD_OVERHEAD + record->name.size + record->bytes.size);
+    struct writer out =
+        buffer_writer(records, LOG_RECORD_OVERHEAD + record->name.size + record->bytes.size);
 
     write_u8(&out, (uint8_t)record->kind);
     write_varint(&out, record->name.size);
@@ -28,7 +33,12 @@ void node_log_redo_put(struct node_log *log, const struct log_record *record)
     write_varint(&out, record->bytes.size);
     write_slice(&out, record->bytes);
     ensure(!out.is_full);
-    log->redo.recent.size += out.size;
+    records->size += out.size;
+}
+
+void node_log_redo_put(struct node_log *log, const struct log_record *record)
+{
+    redo_put(&log->redo.recent, record);
 }
 
 bool node_log_redo_take(struct reader *in, struct log_record *record)
@@ -41,7 +51,7 @@ bool node_log_redo_take(struct reader *in, struct log_record *record)
     record->name = read_slice(in, read_varint(in));
     record->bytes = read_slice(in, read_varint(in));
     record->kind = (enum log_record_kind)kind;
-    in->is_bad |= kind > RECORD_REPLY;
+    in->is_bad |= kind > RECORD_END;
     return !in->is_bad;
 }
 
@@ -95,6 +105,61 @@ static void redo_put_page(struct node_log *log, struct log_entry *entry, uint64_
                              node_log_value_row(&value,
                                                 records ? buffer_slice(records) : SLICE_NONE,
                                                 &order, entry->version));
+}
+
+/* Makes the recent records the next page. */
+static void redo_end_page(const struct node *node, struct node_log *log, struct log_entry *entry)
+{
+    struct log_redo *redo = &log->redo;
+
+    node_log_redo_count(node, log, redo->recent.size);
+    redo_put_page(log, entry, redo->extent.next_page++, &redo->recent);
+    buffer_clear(&redo->recent, RECENT_KEPT);
+}
+
+static size_t redo_part_size(const struct node *node)
+{
+    return node->config.part_size ?: PART_SIZE;
+}
+
+/* Moves the recent records into parts, which are queued before their entry. Their pages are made
+ * later, one at a time, because copying them all would stall the loop. */
+static void redo_split(const struct node *node, struct node_log *log, struct log_entry *entry)
+{
+    struct log_redo *redo = &log->redo;
+    struct reader in = reader_over(buffer_slice(&redo->recent));
+
+    entry->split = redo->recent;
+    redo->recent = (struct buffer){.max = entry->split.max};
+    while (reader_left(&in) > 0) {
+        struct log_entry *part = node_log_entry_new(log);
+
+        part->number = entry->number;
+        part->is_first_part = in.at == 0;
+        part->part = read_slice(&in, instant_min(reader_left(&in), redo_part_size(node)));
+        part->size = part->part.size;
+        part->adds_data = entry->adds_data;
+        part->recent = blob_keep(SLICE_NONE);
+        part->redo.next_page = ++redo->extent.next_page;
+        log->queued_size += part->size;
+        node_log_redo_count(node, log, part->size);
+        list_push_back(&entry->in_log, &part->in_log);
+    }
+    node_log_redo_put(log, &(struct log_record){.kind = RECORD_END});
+    redo_end_page(node, log, entry);
+}
+
+void node_log_redo_fill_part(struct node_log *log, struct log_entry *part)
+{
+    buffer_auto records = {.max = SIZE_MAX / 2};
+
+    log->queued_size -= part->size;
+    part->size = 0;
+    part->version = log->last.version; /* a successor's tombstone for the page must be later */
+    redo_put(&records,
+             &(struct log_record){.kind = part->is_first_part ? RECORD_BEGIN : RECORD_MORE,
+                                  .bytes = part->part});
+    redo_put_page(log, part, part->redo.next_page - 1, &records);
 }
 
 /* Returns the first page that must stay. The replies before the page `moved` are logged again if
@@ -167,13 +232,12 @@ void node_log_redo_close(struct node *node, struct node_log *log, struct log_ent
     }
     node_log_replies_log(log, moved);
     redo->unlogged_size = redo->unlogged_count = 0;
+    if (redo->recent.size > redo_part_size(node))
+        redo_split(node, log, entry);
     /* Keys that become dirty after a barrier must not share a page with those that it waits for. */
     if (redo->recent.size >= instant_min(PAGE_SIZE_MIN, node_log_memory(node) / 256) ||
-        (!list_is_empty(&log->barriers) && redo->extent.next_page < log->barrier_page)) {
-        node_log_redo_count(node, log, redo->recent.size);
-        redo_put_page(log, entry, redo->extent.next_page++, &redo->recent);
-        buffer_clear(&redo->recent, RECENT_KEPT);
-    }
+        (!list_is_empty(&log->barriers) && redo->extent.next_page < log->barrier_page))
+        redo_end_page(node, log, entry);
     redo->extent.has_work = redo_has_work(log);
     entry->redo = redo->extent;
     entry->recent = blob_keep(buffer_slice(&redo->recent));

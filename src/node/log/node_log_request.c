@@ -4,6 +4,7 @@
 
 #define CURRENT_CHANGES_MAX (32u << 10) /* bytes, above which a round first needs a checkpoint */
 #define REWRITE_SIZE_MIN (16u << 10)    /* bytes of a change that is not worth writing twice */
+#define BACKLOG_MIN 4096u               /* changed keys, above which a request counts as large */
 
 /* --- direct requests */
 
@@ -68,7 +69,7 @@ bool node_log_commit(struct node *node, struct node_log *log, const struct log_c
         changes[i] = node_log_change_encode(node, &commit->updates[i], commit);
         size += LOG_RECORD_OVERHEAD + key_row(commit->updates[i].key)->name_size + changes[i].size;
     }
-    if (size > LOG_CHANGES_SIZE_MAX)
+    if (size > LOG_COMMIT_SIZE_MAX)
         return false;
     entry = node_log_entry_open(node, log, size);
     for (uint32_t i = 0; i < commit->count; i++) {
@@ -79,6 +80,8 @@ bool node_log_commit(struct node *node, struct node_log *log, const struct log_c
     node_log_entry_touch(log, entry);
     if (commit->count == 0)
         return true;
+    if (commit->count > BACKLOG_MIN)
+        log->redo.backlog += commit->count;
     entry->has_changes = true;
     entry->adds_data |= commit->adds_data;
     entry->is_undated |= commit->time == 0;

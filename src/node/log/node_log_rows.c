@@ -179,8 +179,10 @@ struct log_row *node_log_row(struct node *node, struct node_log *log, struct sli
 
 void node_log_await_row(struct node *node, struct node_log *log, struct node_task *task)
 {
-    /* Without such a row, too many others are being loaded, or its load has failed at once. */
-    struct node_outcome outcome = {.status = log->loads > 0 ? STATUS_LAYOUT : STATUS_UNREACHABLE};
+    /* Without such a row, chunks or too many rows are being loaded, or a load has failed at once.
+     */
+    bool is_loading = log->loads > 0 || log->chunks_missed_at == node->now;
+    struct node_outcome outcome = {.status = is_loading ? STATUS_LAYOUT : STATUS_UNREACHABLE};
 
     if (log->missed)
         list_push_back(&log->missed->waiters, &task->in_load);

@@ -16,8 +16,10 @@ void node_log_redo_clear(struct node_log *log)
 
     buffer_close(&redo->recent);
     buffer_close(&redo->page_sizes);
+    buffer_close(&redo->parts);
     *redo = (struct log_redo){.recent.max = SIZE_MAX / 2,
                               .page_sizes.max = SIZE_MAX / 2,
+                              .parts.max = SIZE_MAX / 2,
                               .unreplayed = redo->unreplayed,
                               .load_at = INSTANT_NEVER};
     list_init(&redo->dirty);

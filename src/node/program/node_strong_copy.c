@@ -3,8 +3,9 @@
 #include "node_strong_direct.h"
 #include "quota/node_quota.h"
 
-#define OPEN_WORK 200u   /* units (script.h) of the time slice that a key costs */
-#define CHUNKS_AHEAD 16u /* that a request may create while earlier ones are being stored */
+#define OPEN_WORK 200u    /* units (script.h) of the time slice that a key costs */
+#define BYTES_PER_WORK 8u /* of a command, which is copied several times */
+#define CHUNKS_AHEAD 16u  /* that a request may create while earlier ones are being stored */
 #define WRITE_SIZE_MAX (128u << 20) /* bytes of all intermediate values */
 
 /* --- the private copies */
@@ -150,6 +151,7 @@ enum status node_direct_apply(void *context, struct slice name, struct slice ste
     node_direct_select(direct, key);
     node_direct_object(&key->now, object);
     step->op.kv.body = steps;
+    direct->suspension.work += steps.size / BYTES_PER_WORK;
     if ((round = node_strong_round(node, step))) {
         struct slice screened = node_queue_screen(node, round, step, object);
 

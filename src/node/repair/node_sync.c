@@ -4,9 +4,9 @@
 #include "node_repair_impl.h"
 #include "gc/node_gc.h"
 
-#define LEAF_BYTES_MAX (1u << 20) /* bytes of rows read for one page of a leaf */
-#define LEAF_GIVEN_MAX (8u << 20) /* with their bodies: one answer can hold them all */
-#define GIVE_BYTES_MAX (FRAME_BODY_MAX - 65536u) /* bytes of objects in one AE_ITEMS */
+#define LEAF_BYTES_MAX (1u << 20)      /* bytes of rows read for one page of a leaf */
+#define LEAF_GIVEN_MAX (8u << 20)      /* with their bodies: one answer can hold them all */
+#define GIVE_BYTES_MAX OBJECT_SIZE_MAX /* bytes of objects in one AE_ITEMS */
 #define GIVE_NAMES_MAX (SYNC_FETCH_SIZE_MAX + 4u * SYNC_FETCH_MAX) /* of keys without one */
 
 _Static_assert(GIVE_BYTES_MAX + GIVE_NAMES_MAX + 64u <= FRAME_BODY_MAX,

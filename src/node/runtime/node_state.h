@@ -33,7 +33,7 @@
 #include "node_task.h"
 #include "node_unproved.h"
 
-#define NODE_LINK_QUEUE_MAX (64u << 20) /* bytes waiting for a handshake; a few large values */
+#define NODE_LINK_QUEUE_MAX (2 * FRAME_BODY_MAX)            /* bytes waiting for a handshake */
 #define PARTITION_MAP_SIZE ((1u << PARTITION_BITS_MAX) / 8) /* a bit for each partition */
 #define GC_ROUNDS_MAX 12u                                   /* GC rounds at once */
 #define GC_CHUNK_ROWS 64u /* rows that one of them deletes in a batch */

@@ -185,6 +185,21 @@ struct slice redis_open_encode(const struct redis_edit *edit)
     return body;
 }
 
+bool redis_open_load(const struct redis_edit *edit)
+{
+    const struct redis_call call = {.edit = edit};
+    struct redis_layout layout = redis_layout_of(&call, &(*edit->open)->parts);
+
+    redis_layout_list_pages(&call, &layout);
+    for (uint32_t i = 0; i < layout.parts->count; i++)
+        pointer_each (struct redis_block, block, layout.blocks[i], layout.counts[i])
+            if (block->page && block->size < block->page->size && block->page->live > 0) {
+                block->page->live = 0; /* so that it is requested only once */
+                (void)redis_page_data(&call, block->page);
+            }
+    return !edit->chunks->is_missing;
+}
+
 size_t redis_open_encoded_size(const struct value_open *open)
 {
     size_t size = 0;

@@ -35,6 +35,7 @@ bool redis_open_decode(struct value_open *open, enum redis_type type, struct sli
 /* Makes commands on a value use the open collection of its key, and opens that if necessary. */
 void redis_open_attach(struct redis_value *value, struct value_open **open);
 struct slice redis_open_encode(const struct redis_edit *edit);
+bool redis_open_load(const struct redis_edit *edit);
 size_t redis_open_encoded_size(const struct value_open *open);
 size_t redis_open_memory(const struct value_open *open);
 void redis_open_close(struct value_open *open);

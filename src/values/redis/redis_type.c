@@ -50,6 +50,13 @@ static struct slice type_encode(const struct value_call *call, struct slice summ
     return redis_is_summary(summary) ? redis_open_encode(&edit) : summary;
 }
 
+static bool type_load(const struct value_call *call)
+{
+    struct redis_edit edit = type_edit(call);
+
+    return redis_open_load(&edit);
+}
+
 const struct value_ops redis_value_type = {.kind = CRDT_REDIS,
                                            .is_valid = redis_steps_are_valid,
                                            .is_read_only = redis_steps_only_read,
@@ -69,6 +76,7 @@ const struct value_ops redis_value_type = {.kind = CRDT_REDIS,
                                            .commit = redis_change_commit,
                                            .replay = type_replay,
                                            .encode = type_encode,
+                                           .load = type_load,
                                            .encoded_size = redis_open_encoded_size,
                                            .memory = redis_open_memory,
                                            .close = redis_open_close,

@@ -11,6 +11,7 @@
  * stay short enough to be kept for retries. */
 #define WRITE_REPLY_SIZE (32u << 10)
 #define READ_REPLY_SIZE (1u << 20)
+#define ANNOUNCED_MAX 1024u /* commands whose keys a sequencer loads at once */
 
 static bool run_is_command(enum program_kind kind)
 {
@@ -19,9 +20,11 @@ static bool run_is_command(enum program_kind kind)
 
 /* An entry of redis_run.decoded. */
 struct run_decoded {
-    size_t offset; /* of the record's text in the program */
-    const struct redis_command *command;
+    size_t offset;                       /* of the record's text in the program */
+    const struct redis_command *command; /* NULL: it is a script */
+    uint32_t first_key, key_count;       /* of a script */
     uint32_t count;
+    bool announces; /* its keys are loaded in advance */
     struct slice args[];
 };
 
@@ -53,6 +56,24 @@ static struct run_decoded *run_decode(struct redis_run *run, const struct progra
     return decoded;
 }
 
+/* Announces the keys of the next commands. Those of a long transaction would stall a sequencer. */
+static void run_announce(struct redis_run *run)
+{
+    uint32_t left = run->keys->is_direct ? ANNOUNCED_MAX : UINT32_MAX;
+
+    while (left-- > 0 && run->announced_at < run->decoded.size) {
+        const struct run_decoded *next = (void *)(run->decoded.data + run->announced_at);
+
+        for (uint32_t i = 0; i < next->key_count; i++)
+            run_expect_key(run, next->args[next->first_key + i]);
+        if (next->announces)
+            run_expect(run, &(struct run_call){.command = next->command,
+                                               .args = next->args,
+                                               .count = next->count});
+        run->announced_at += sizeof *next + next->count * sizeof *next->args;
+    }
+}
+
 /* Returns the call of a record, which must not precede the one that was requested last. */
 static struct run_call run_call_of(struct redis_run *run, const struct program_record *record)
 {
@@ -61,6 +82,8 @@ static struct run_call run_call_of(struct redis_run *run, const struct program_r
     while (decoded->offset != run_offset(run, record))
         decoded = (const void *)(decoded->args + decoded->count);
     run->decoded_at = (size_t)((const uint8_t *)decoded - run->decoded.data);
+    if (run->decoded_at >= run->announced_at)
+        run_announce(run);
     return (struct run_call){.command = decoded->command,
                              .args = decoded->args,
                              .count = decoded->count,
@@ -69,7 +92,7 @@ static struct run_call run_call_of(struct redis_run *run, const struct program_r
                              .ticket = record->kind == PROGRAM_TAKE ? record->number : 0};
 }
 
-/* Decodes and validates a command or script, and announces its keys. */
+/* Decodes and validates a command or script. */
 static bool run_prepare_call(struct redis_run *run, const struct program_record *record)
 {
     struct run_decoded *decoded = run_decode(run, record);
@@ -78,21 +101,14 @@ static bool run_prepare_call(struct redis_run *run, const struct program_record 
     if (!decoded)
         return false;
     if (record->kind == PROGRAM_EVAL) {
-        uint32_t first = record->number & EVAL_FUNCTION ? 2 : 1, keys = (uint32_t)record->number;
-
-        if (decoded->args[0].size != PROGRAM_SHA_SIZE || (uint64_t)first + keys > decoded->count)
-            return false;
-        for (uint32_t i = 0; i < keys; i++)
-            run_expect_key(run, decoded->args[first + i]);
-        return true;
+        decoded->first_key = record->number & EVAL_FUNCTION ? 2 : 1;
+        decoded->key_count = (uint32_t)record->number;
+        return decoded->args[0].size == PROGRAM_SHA_SIZE &&
+               (uint64_t)decoded->first_key + decoded->key_count <= decoded->count;
     }
     command = decoded->command = redis_command_find(decoded->args[0]);
-    if (!command || command->is_internal || !redis_arity_fits(command->arity, decoded->count))
-        return false;
-    if (record->kind == PROGRAM_CALL)
-        run_expect(run, &(struct run_call){
-                            .command = command, .args = decoded->args, .count = decoded->count});
-    return true;
+    decoded->announces = record->kind == PROGRAM_CALL;
+    return command && !command->is_internal && redis_arity_fits(command->arity, decoded->count);
 }
 
 /* Validates the records, learns the sources and cursors, and announces the keys. */
@@ -114,7 +130,10 @@ static enum status run_prepare(struct redis_run *run)
     }
     if (run->status == STATUS_OVERLOAD)
         return run->status;
-    return is_good && !in.is_bad ? STATUS_OK : STATUS_BAD;
+    if (!is_good || in.is_bad)
+        return STATUS_BAD;
+    run_announce(run);
+    return STATUS_OK;
 }
 
 /* --- units */

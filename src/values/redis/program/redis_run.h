@@ -70,6 +70,7 @@ struct redis_run {
     struct buffer counts;  /* n x struct run_count */
     struct buffer decoded; /* the commands of the program, each followed by its arguments */
     size_t decoded_at;     /* the offset of the one that has run last */
+    size_t announced_at;   /* and of the first one whose keys are not announced */
     enum status status;
     struct program_record stop; /* kind 0: none */
     struct reader rest;         /* the units that have not begun */

@@ -2,6 +2,8 @@
 #include "files.h"
 #include "keyname.h"
 #include "redis_run.h"
+
+#define STEP_SIZE_MAX (VALUE_SIZE_MAX - 128u) /* so that every element fits into a chunk */
 #include "txn.h"
 
 #define STEP_WORK 50u /* units (script.h) of a step, besides its command */
@@ -86,7 +88,7 @@ static struct slice key_encode(struct redis_run *run, const struct run_call *cal
 
     for (uint32_t i = 0; i < call->count; i++)
         step.text.size += REDIS_ARG_SIZE + call->args[i].size;
-    if (head + step.text.size > VALUE_SIZE_MAX)
+    if (head + step.text.size > STEP_SIZE_MAX)
         return SLICE_NONE;
     bytes = run->call->alloc(run->call->context, head + step.text.size);
     step.text.data = bytes + head;

@@ -58,6 +58,29 @@ NET_MAYBE void log_increment(struct net *net, unsigned peer, unsigned count)
     assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
 }
 
+/* A script that runs at the sequencer. */
+NET_MAYBE struct op log_program(const char *source)
+{
+    struct op op = script_program(source, 0);
+
+    return (struct op){.kind = OP_UPDATE,
+                       .is_brief = true,
+                       .ns = op.ns,
+                       .kv = {.update = UPDATE_PROGRAM,
+                              .is_multi_row = true,
+                              .returns_value = true,
+                              .body = op.program.text}};
+}
+
+/* Runs it through the owner with this rank, and returns its reply. */
+NET_MAYBE const char *log_run(struct log_net log, unsigned rank, const char *source)
+{
+    struct op op = log_program(source);
+
+    assert_int_equal(net_do(log.net, log.owners[rank], &op)->status, STATUS_OK);
+    return script_result(&log.net->reply);
+}
+
 /* Returns the number of keys that a barrier reports. */
 NET_MAYBE uint64_t log_barrier(struct net *net, unsigned peer)
 {

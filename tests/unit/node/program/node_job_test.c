@@ -6,27 +6,6 @@
 #define FILL "for i = 1, 3000 do r('zadd', 'z', i % 7, 'member' .. i) end "
 #define DIGEST(key) "redis.sha1hex(table.concat(r('zrange', '" key "', 0, -1, 'withscores'), ' '))"
 
-static struct op job_op(const char *source)
-{
-    struct op op = script_program(source, 0);
-
-    return (struct op){.kind = OP_UPDATE,
-                       .is_brief = true,
-                       .ns = op.ns,
-                       .kv = {.update = UPDATE_PROGRAM,
-                              .is_multi_row = true,
-                              .returns_value = true,
-                              .body = op.program.text}};
-}
-
-static const char *run(struct log_net log, unsigned rank, const char *source)
-{
-    struct op op = job_op(source);
-
-    assert_int_equal(net_do(log.net, log.owners[rank], &op)->status, STATUS_OK);
-    return script_result(&log.net->reply);
-}
-
 static struct log_net job_net(void)
 {
     struct log_net log = log_net(3);
@@ -69,21 +48,22 @@ TEST(test_a_large_key_of_each_type_is_copied_whole)
 
         (void)snprintf(source, sizeof source,
                        CALL "for i = 1, 2000 do %s end return r('expire', 'a', 7777)", types[i][0]);
-        assert_string_equal(run(log, 0, source), ":1\r\n");
+        assert_string_equal(log_run(log, 0, source), ":1\r\n");
         (void)snprintf(source, sizeof source,
                        CALL "local key = r('exists', 'k') == 1 and 'k' or 'a' "
                             "return redis.sha1hex(cmsgpack.pack(%s, r('expiretime', key)))",
                        types[i][1]);
-        (void)snprintf(before, sizeof before, "%s", run(log, 0, source));
+        (void)snprintf(before, sizeof before, "%s", log_run(log, 0, source));
         assert_int_equal(before[0], '$');
         make_cold(log);
         assert_string_equal(
-            run(log, 1, CALL "r('copy', 'a', 'b') r('rename', 'b', 'k') return r('exists', 'b')"),
+            log_run(log, 1,
+                    CALL "r('copy', 'a', 'b') r('rename', 'b', 'k') return r('exists', 'b')"),
             ":0\r\n");
         assert_true(pages(log.net, log.owners[0]).live > 8);
-        assert_string_equal(run(log, 1, source), before);
+        assert_string_equal(log_run(log, 1, source), before);
         make_cold(log);
-        assert_string_equal(run(log, 2, source), before);
+        assert_string_equal(log_run(log, 2, source), before);
         net_delete(log.net);
     }
 }
@@ -93,10 +73,10 @@ TEST(test_set_operations_agree_with_a_model)
 {
     struct log_net log = job_net();
 
-    (void)run(log, 0,
-              CALL "for i = 1, 9000 do r('zadd', 'a', i % 11, i * 2) end "
-                   "for i = 1, 5000 do r('sadd', 'b', i * 3) end "
-                   "for i = 1, 90 do r('zadd', 'c', -i, i * 166) end");
+    (void)log_run(log, 0,
+                  CALL "for i = 1, 9000 do r('zadd', 'a', i % 11, i * 2) end "
+                       "for i = 1, 5000 do r('sadd', 'b', i * 3) end "
+                       "for i = 1, 90 do r('zadd', 'c', -i, i * 166) end");
     for (unsigned i = 0; i < 6; i++) {
         static const char *const names[] = {"union", "inter", "diff"};
         char source[1000];
@@ -123,7 +103,7 @@ TEST(test_set_operations_agree_with_a_model)
             i < 3   ? "'a'"
             : i < 5 ? "'c', 'a'"
                     : "'c'");
-        assert_string_equal(run(log, 1, source), ":1\r\n");
+        assert_string_equal(log_run(log, 1, source), ":1\r\n");
     }
     net_delete(log.net);
 }
@@ -135,16 +115,17 @@ TEST(test_a_rename_happens_once_whenever_the_sequencer_dies)
         struct op rename;
         char before[100];
 
-        (void)snprintf(before, sizeof before, "%s", run(log, 0, CALL FILL "return " DIGEST("z")));
+        (void)snprintf(before, sizeof before, "%s",
+                       log_run(log, 0, CALL FILL "return " DIGEST("z")));
         log.net->kept = (struct net_reply){.status = STATUS_INCOMPLETE};
-        rename = job_op(CALL "return r('rename', 'z', 'k')");
+        rename = log_program(CALL "return r('rename', 'z', 'k')");
         log.net->kept.ticket = net_ask(log.net, log.owners[1], &rename);
         net_run(log.net, ms);
         net_kill(log.net, log.owners[0]);
         net_run(log.net, 2000);
         assert_int_equal(log.net->kept.status, STATUS_OK);
         assert_string_equal(script_result(&log.net->kept), "+OK\r\n");
-        assert_string_equal(run(log, 2, CALL "return r('exists', 'z') == 0 and " DIGEST("k")),
+        assert_string_equal(log_run(log, 2, CALL "return r('exists', 'z') == 0 and " DIGEST("k")),
                             before);
         net_delete(log.net);
     }
@@ -159,14 +140,14 @@ TEST(test_a_copy_counts_once_towards_the_quota)
                               .changes_quota = true,
                               .settings = {.set = SPACE_QUOTA, .quota = 330000}}};
 
-    (void)run(log, 0, CALL FILL);
+    (void)log_run(log, 0, CALL FILL);
     assert_int_equal(net_do(log.net, 0, &op)->status, STATUS_OK);
     net_run(log.net, 8000);
-    assert_string_equal(run(log, 1, CALL "return r('copy', 'z', 'y')"), ":1\r\n");
-    op = job_op(CALL "return r('copy', 'z', 'k')");
+    assert_string_equal(log_run(log, 1, CALL "return r('copy', 'z', 'y')"), ":1\r\n");
+    op = log_program(CALL "return r('copy', 'z', 'k')");
     assert_int_equal(net_do(log.net, log.owners[1], &op)->status, STATUS_QUOTA);
     net_run(log.net, 1000);
     assert_int_equal(pages(log.net, log.owners[0]).live, 0);
-    assert_string_equal(run(log, 1, CALL "return r('exists', 'k')"), ":0\r\n");
+    assert_string_equal(log_run(log, 1, CALL "return r('exists', 'k')"), ":0\r\n");
     net_delete(log.net);
 }

@@ -1,0 +1,88 @@
+/* node_log_parts_test.c: requests whose changes are too large for one tail. */
+#include "log_net.h"
+
+#define WRITE "for i = 1, 40 do redis.call('set', 'k' .. i, ('x'):rep(100)) end return 1"
+#define COUNT                                                                                      \
+    "local n = 0 for i = 1, 40 do n = n + redis.call('exists', 'k' .. i) end "                     \
+    "return n + 100 * redis.call('get', 'earlier')"
+
+static struct node_log *log_at(struct log_net log, unsigned rank)
+{
+    return node_log_find(log.net->peers[log.owners[rank]].node, slice_text(LOCKS));
+}
+
+TEST(test_a_split_request_is_whole_or_absent_after_a_crash_at_any_moment)
+{
+    unsigned whole = 0, abandoned = 0;
+
+    for (unsigned ms = 0; whole < 3; ms += 2) {
+        struct log_net log = log_net(3);
+        struct op op;
+        bool has_parts;
+
+        assert_true(ms < 200);
+        log.net->peers[log.owners[0]].node->config.part_size = 1000;
+        assert_string_equal(log_run(log, 0, "return redis.call('incr', 'earlier')"), ":1\r\n");
+        op = log_program(WRITE);
+        (void)net_ask(log.net, log.owners[0], &op);
+        net_run(log.net, ms);
+        has_parts = log_at(log, 0)->last.redo.next_page > 0;
+        net_kill(log.net, log.owners[0]);
+        if (strcmp(log_run(log, 1, COUNT), ":140\r\n") == 0) {
+            whole++;
+        } else {
+            assert_string_equal(script_result(&log.net->reply), ":100\r\n");
+            assert_int_equal(whole, 0);
+            abandoned += has_parts;
+        }
+        assert_int_equal(log_barrier(log.net, log.owners[1]), whole > 0 ? 41 : 1);
+        net_delete(log.net);
+    }
+    assert_true(abandoned > 1);
+}
+
+/* The strings fill the entry, so the row of the set follows in a later one. */
+TEST(test_scattered_changes_are_replayed_without_their_chunks)
+{
+    struct log_net log = log_net(3);
+    struct op op;
+
+    (void)log_run(log, 0,
+                  "for i = 1, 300 do local m = {} for j = 1, 1000 do m[j] = 2000 * i + 2 * j end "
+                  "redis.call('sadd', 's', unpack(m)) end return 1");
+    (void)log_barrier(log.net, 0);
+    op = log_program(
+        "for i = 1, 300 do local m = {} for j = 1, 1000 do m[j] = 2000 * i + 2 * j + 1 end "
+        "redis.call('sadd', 's', unpack(m)) end "
+        "for i = 1, 900 do redis.call('set', 'k' .. i, ('x'):rep(10000)) end");
+    (void)net_ask(log.net, log.owners[0], &op);
+    for (unsigned ms = 0; log_at(log, 0)->last.keys != 901; ms++) {
+        assert_true(ms < NET_FOREVER);
+        net_run(log.net, 1);
+    }
+    net_kill(log.net, log.owners[0]);
+    for (unsigned rank = 1; rank < 3; rank++) {
+        net_kill(log.net, log.owners[rank]);
+        net_boot(log.net, log.owners[rank]);
+        log.net->peers[log.owners[rank]].is_cold = true;
+    }
+    net_run(log.net, 10000);
+    assert_string_equal(log_run(log, 1, "return redis.call('scard', 's')"), ":600000\r\n");
+    assert_int_equal(log_barrier(log.net, log.owners[1]), 901);
+    assert_int_not_equal(log_at(log, 1)->chunks_missed_at, 0);
+    net_delete(log.net);
+}
+
+TEST(test_an_element_that_fits_no_chunk_is_refused)
+{
+    struct log_net log = log_net(3);
+
+    assert_string_equal(log_run(log, 0,
+                                "local v = ('x'):rep(2^23 - 200) "
+                                "return redis.call('rpush', 'l', v) + redis.call('rpush', 'l', v)"),
+                        ":3\r\n");
+    assert_memory_equal(log_run(log, 0, "return redis.call('rpush', 'l', ('x'):rep(2^23 - 60))"),
+                        "-ERR", 4);
+    assert_int_equal(log_barrier(log.net, 0), 1);
+    net_delete(log.net);
+}
