@@ -323,7 +323,8 @@ balance:
   # hedge_percent: 5
   # maximum percentage of requests that are retried on another replica after a failure
   # retry_percent: 20
-  # how long a request may wait on an overloaded peer before it is rejected
+  # how long a request may wait on an overloaded peer before it is rejected; Redis commands wait for
+  # 10 s
   # queue_max: 250ms
 
 log:

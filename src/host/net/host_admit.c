@@ -127,7 +127,8 @@ enum host_turn host_admit_next(struct host_admit *admit, instant now, struct hos
     if (turn != HOST_TURN_NONE || list_is_empty(&admit->waiting))
         return turn;
     *waiter = list_entry(first, struct host_waiter, in_waiting);
-    is_late = admit->is_busy && now > (*waiter)->since + admit->wait_max_us;
+    is_late = admit->is_busy &&
+              now > (*waiter)->since + ((*waiter)->is_patient ? LADEN_WAIT_US : admit->wait_max_us);
     if (is_late && admit->credit >= REFUSE_EVERY) {
         admit->credit -= REFUSE_EVERY;
         list_remove(first);

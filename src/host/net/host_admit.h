@@ -10,8 +10,9 @@
 struct host_waiter {
     struct list in_waiting;
     instant since;
-    size_t size;   /* bytes that came since its last request */
-    uint8_t group; /* host_admit_group of that request; 0: it has sent none */
+    size_t size;     /* bytes that came since its last request */
+    uint8_t group;   /* host_admit_group of that request; 0: it has sent none */
+    bool is_patient; /* its client would treat a refusal as a failure, and not retry */
 };
 
 enum host_turn { HOST_TURN_NONE, HOST_TURN_SERVE, HOST_TURN_REFUSE };

@@ -587,6 +587,7 @@ struct host_conn *host_conn_new(struct host_http *http, int fd,
     list_init(&conn->in_guests);
     list_init(&conn->in_unread);
     list_init(&conn->waiter.in_waiting);
+    conn->waiter.is_patient = listener->id == LISTENER_RESP;
     list_push_back(&http->conns, &conn->in_conns);
     ev_io_init(&conn->io, host_conn_on_event, fd, EV_READ);
     ev_set_priority(&conn->io, HOST_PRIORITY_REST);

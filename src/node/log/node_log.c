@@ -381,7 +381,7 @@ static void log_commit(struct node *node, struct node_log *log, struct list *don
     blob_drop(&log->next);
     log->proposed = NULL;
     metric_add(&node->metrics, METRIC_LOG_ENTRIES, entry && entry->has_changes);
-    if (log->queued_size > LOG_ENTRY_SIZE_MAX) /* the queue may take longer than a timeout */
+    if (log->queued_size > LOG_ENTRY_SIZE || node_log_is_busy(log)) /* it is behind */
         node_log_keep_alive(node, log);
     if (log_has_rows(entry)) {
         log->chosen = entry;

@@ -7,6 +7,7 @@
 #define HELD_SIZE_MAX (512u << 20) /* bytes of all paused requests */
 #define ALIVE_US INSTANT_MS(100)
 #define BYTES_PER_US 32u /* of a request's memory that even a slow machine commits */
+#define OVERLOAD_US INSTANT_S(1)
 #define EXCUSED_US_MAX INSTANT_S(3)
 
 static void hold_continue_by(struct node *node, struct node_log *log, instant when)
@@ -56,12 +57,12 @@ void node_log_unhold(struct node *node, struct node_log *log, struct list *waite
     hold_resume(node, log);
 }
 
-/* The notice is a reply to no request. A commit cannot pause, and takes a time that depends on its
- * size, so the notice also excuses a silence of that length. */
+/* The notice is a reply to no request. It also excuses some silence: a commit cannot pause, and an
+ * overloaded peer has long loop iterations. A takeover would only add to the work. */
 void node_log_keep_alive(struct node *node, struct node_log *log)
 {
-    size_t size = log->hold ? log->hold->size : 0;
-    uint64_t excused_us = instant_min(size / BYTES_PER_US, EXCUSED_US_MAX);
+    uint64_t excused_us =
+        log->hold ? instant_min(log->hold->size / BYTES_PER_US, EXCUSED_US_MAX) : OVERLOAD_US;
     struct message notice = {.kind = MESSAGE_OP_REPLY,
                              .op_reply = {.object = log->ns, .revision = excused_us}};
     bool has_just_begun = node->now >= log->alive_at + INSTANT_S(1);
@@ -69,7 +70,7 @@ void node_log_keep_alive(struct node *node, struct node_log *log)
     if (node->now < log->alive_at)
         return;
     log->alive_at = node->now + ALIVE_US;
-    if (has_just_begun && excused_us < ALIVE_US && log->hold)
+    if (has_just_begun && (excused_us < ALIVE_US || !log->hold))
         return;
     node_forward_extend(node, node->self, log->ns, excused_us);
     list_each (struct node_peer, peer, &node->peer_list, in_peers)

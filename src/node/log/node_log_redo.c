@@ -117,17 +117,13 @@ static void redo_end_page(const struct node *node, struct node_log *log, struct 
     buffer_clear(&redo->recent, RECENT_KEPT);
 }
 
-static size_t redo_part_size(const struct node *node)
-{
-    return node->config.part_size ?: PART_SIZE;
-}
-
 /* Moves the recent records into parts, which are queued before their entry. Their pages are made
  * later, one at a time, because copying them all would stall the loop. */
 static void redo_split(const struct node *node, struct node_log *log, struct log_entry *entry)
 {
     struct log_redo *redo = &log->redo;
     struct reader in = reader_over(buffer_slice(&redo->recent));
+    size_t most = instant_min(PART_SIZE, in.size / 2 + 1);
 
     entry->split = redo->recent;
     redo->recent = (struct buffer){.max = entry->split.max};
@@ -136,7 +132,7 @@ static void redo_split(const struct node *node, struct node_log *log, struct log
 
         part->number = entry->number;
         part->is_first_part = in.at == 0;
-        part->part = read_slice(&in, instant_min(reader_left(&in), redo_part_size(node)));
+        part->part = read_slice(&in, instant_min(reader_left(&in), most));
         part->size = part->part.size;
         part->adds_data = entry->adds_data;
         part->recent = blob_keep(SLICE_NONE);
@@ -232,7 +228,7 @@ void node_log_redo_close(struct node *node, struct node_log *log, struct log_ent
     }
     node_log_replies_log(log, moved);
     redo->unlogged_size = redo->unlogged_count = 0;
-    if (redo->recent.size > redo_part_size(node))
+    if (redo->recent.size > (node->config.split_size ?: PART_SIZE))
         redo_split(node, log, entry);
     /* Keys that become dirty after a barrier must not share a page with those that it waits for. */
     if (redo->recent.size >= instant_min(PAGE_SIZE_MIN, node_log_memory(node) / 256) ||

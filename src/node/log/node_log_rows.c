@@ -5,6 +5,9 @@
 
 #include "node_log_impl.h"
 
+#define LOAD_WORK                                                                                  \
+    1500u /* units (script.h) of reading a row from the store, and writing it later                \
+           */
 #define CACHED_US INSTANT_S(10)
 #define MEMORY_DEFAULT (64u << 20)
 #define LOAD_US INSTANT_S(4)
@@ -165,6 +168,7 @@ struct log_row *node_log_row(struct node *node, struct node_log *log, struct sli
     struct log_row *row = map_get(&log->rows, name);
 
     if (!row) {
+        node_log_charge(node, log, LOAD_WORK);
         row_load(node, log, name);
         row = map_get(&log->rows, name);
     }

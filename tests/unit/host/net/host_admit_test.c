@@ -136,6 +136,24 @@ TEST(test_order)
     assert_false(host_admit_turn(&admit));
 }
 
+TEST(test_a_redis_client_waits_where_another_is_refused)
+{
+    for (unsigned is_patient = 0; is_patient < 2; is_patient++) {
+        struct host_waiter waiter = {.size = 1, .is_patient = is_patient}, *next;
+        struct host_admit admit;
+
+        host_admit_init(&admit, 250);
+        while (host_admit_enter(&admit, &waiter, 1))
+            host_admit_begin(&admit, 1, 0);
+        admit.is_busy = true;
+        admit.credit = 100;
+        assert_int_equal(host_admit_next(&admit, INSTANT_S(9), &next),
+                         is_patient ? HOST_TURN_NONE : HOST_TURN_REFUSE);
+        assert_int_equal(host_admit_next(&admit, INSTANT_S(11), &next),
+                         is_patient ? HOST_TURN_REFUSE : HOST_TURN_NONE);
+    }
+}
+
 /* Clients that bring a megabyte each: a few at once, in turn, and nobody small behind them. Only
  * who has waited for very long is refused. */
 TEST(test_laden)

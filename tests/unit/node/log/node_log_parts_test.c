@@ -21,7 +21,7 @@ TEST(test_a_split_request_is_whole_or_absent_after_a_crash_at_any_moment)
         bool has_parts;
 
         assert_true(ms < 200);
-        log.net->peers[log.owners[0]].node->config.part_size = 1000;
+        log.net->peers[log.owners[0]].node->config.split_size = 1000;
         assert_string_equal(log_run(log, 0, "return redis.call('incr', 'earlier')"), ":1\r\n");
         op = log_program(WRITE);
         (void)net_ask(log.net, log.owners[0], &op);
