@@ -47,6 +47,8 @@ def port_range(count):
 
 
 class Cluster(list[dict[str, Any]]):
+    scheme = "http"
+
     def __init__(self, build, size, *settings):
         super().__init__()
         self.build, self.size, self.settings = build, size, settings
@@ -103,7 +105,7 @@ class Cluster(list[dict[str, Any]]):
             peer["process"] = subprocess.Popen(peer["command"], stdout=log, stderr=log)
 
     def get(self, peer, path):
-        request = urllib.request.Request(f"http://127.0.0.1:{peer['http']}{path}")
+        request = urllib.request.Request(f"{self.scheme}://127.0.0.1:{peer['http']}{path}")
         if self.token:
             request.add_header("Authorization", f"Bearer {self.token}")
         with urllib.request.urlopen(request, timeout=30) as reply:

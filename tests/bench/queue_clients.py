@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from queue_servers import Target
+from queue_servers import TLS_OPTIONS, Target
 
 HERE = Path(__file__).resolve().parent / "queues"
 STALL_S = 120  # a client that makes no progress for this long has failed
@@ -43,6 +43,7 @@ class Client:
                  target: Target) -> None:
         library, _, role = kind.partition("-")
         program = {"bullmq": ["node", HERE / "bullmq_client.js", role],
+                   "waitaof": ["node", HERE / "waitaof_client.js"],
                    "sidekiq": ["ruby", HERE / "sidekiq_client.rb", role]}.get(
             library, [libraries / "python/bin/python", "-B", HERE / "python_client.py", kind])
         self.kind, self.target = kind, target
@@ -115,7 +116,7 @@ def redis_benchmark(target: Target, count: int, options: list[str]) -> Rate:
     cpu = target.cpu_seconds()
     result = subprocess.run(
         ["redis-benchmark", "-p", str(url.port), "-a", url.password or "", "--dbnum", url.path[1:],
-         "-c", "50", "-n", str(count), "--csv", *options],
+         "-c", "50", "-n", str(count), "--csv", *TLS_OPTIONS, *options],
         capture_output=True, text=True, check=False)
     rows = list(csv.DictReader(result.stdout.splitlines()))
     if result.returncode or not rows:

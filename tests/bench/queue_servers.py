@@ -1,6 +1,8 @@
 """The servers that queues.py compares. Both kinds require a password and sync every write."""
+import atexit
 import json
 import os
+import shutil
 import subprocess
 import tempfile
 import time
@@ -14,6 +16,22 @@ HISTORY = os.environ.get("HISTORY", "1d")
 # The settings that `gossamer app add` gives a Redis database.
 SETTINGS = ["conflict=strong",
             *([] if HISTORY == "off" else [f"history={HISTORY}", "history_bytes=1GiB"])]
+
+
+def make_certificate() -> str:
+    """Returns a file with a self-signed certificate and its key, which all clients then trust."""
+    directory = tempfile.mkdtemp(prefix="bench.")
+    atexit.register(shutil.rmtree, directory)
+    path = f"{directory}/tls.pem"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "group:P-256", "-noenc",
+                    "-subj", "/CN=bench", "-addext", "subjectAltName=IP:127.0.0.1",
+                    "-keyout", path, "-out", path], check=True, capture_output=True)
+    os.environ.update(SSL_CERT_FILE=path, NODE_EXTRA_CA_CERTS=path, GOSSAMER_CA=path)
+    return path
+
+
+CERTIFICATE = make_certificate() if os.environ.get("TLS") else ""
+TLS_OPTIONS = ["--tls", "--cacert", CERTIFICATE] if CERTIFICATE else []  # of Redis' own tools
 
 
 @dataclass
@@ -39,13 +57,17 @@ class Peers(Cluster):
         super().__init__(build, size, "storage.engine=rocksdb", "mesh.profile=lan",
                          "resp.listen=127.0.0.1:{resp}", "resp.namespace=redis",
                          "resp.conflict=strong")
+        if CERTIFICATE:
+            self.scheme = "https"
+            self.settings += ("resp.tls=true", f"http.tls.cert_file={CERTIFICATE}",
+                              f"http.tls.key_file={CERTIFICATE}")
         self.placement, self.environment = placement, environment
 
     def wrap(self, command):
         return ["env", *self.environment, *command]
 
     def cli(self, *words: str) -> subprocess.CompletedProcess[str]:
-        address = f"http://127.0.0.1:{self[0]['http']}"
+        address = f"{self.scheme}://127.0.0.1:{self[0]['http']}"
         return subprocess.run([f"{self.build}/gossamer", "--addr", address, "-o", "json", *words],
                               env=os.environ | {"GOSSAMER_TOKEN": self.token},
                               capture_output=True, text=True, check=False)
@@ -80,23 +102,32 @@ class Peers(Cluster):
 
 
 def url(port: int | str, password: str, database: int) -> str:
-    return f"redis://:{password}@127.0.0.1:{port}/{database}"
+    return f"{'rediss' if CERTIFICATE else 'redis'}://:{password}@127.0.0.1:{port}/{database}"
 
 
 def wait_for_reply(port: int | str, password: str, wanted: str, *command: str) -> None:
     """Repeats a command until the password is accepted and the reply contains `wanted`."""
     deadline = time.monotonic() + 60
     while time.monotonic() < deadline:
-        result = subprocess.run(["redis-cli", "-p", str(port), *command], check=False, text=True,
-                                env=os.environ | {"REDISCLI_AUTH": password}, capture_output=True)
+        result = subprocess.run(["redis-cli", *TLS_OPTIONS, "-p", str(port), *command], check=False,
+                                env=os.environ | {"REDISCLI_AUTH": password}, text=True,
+                                capture_output=True)
         if wanted in result.stdout and not result.stderr:
             return
         time.sleep(0.1)
     raise SystemExit(f"port {port} does not answer {command[0]} with {wanted}")
 
 
+def listen_options(port: int) -> list[str]:
+    if not CERTIFICATE:
+        return ["--port", str(port)]
+    return ["--port", "0", "--tls-port", str(port), "--tls-replication", "yes",
+            "--tls-auth-clients", "no", "--tls-cert-file", CERTIFICATE,
+            "--tls-key-file", CERTIFICATE, "--tls-ca-cert-file", CERTIFICATE]
+
+
 @contextmanager
-def replicated_redis():
+def replicated_redis(program: str = "redis-server"):
     """Runs a primary with two replicas, and yields a function from a database to its Target."""
     password, ports, processes = "bench", port_range(3), []
     with ExitStack() as stack:
@@ -104,7 +135,7 @@ def replicated_redis():
             work = stack.enter_context(
                 tempfile.TemporaryDirectory(prefix="bench.", dir=os.environ.get("BENCH_DIR")))
             process = subprocess.Popen(
-                ["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--dir", work,
+                [program, "--bind", "127.0.0.1", *listen_options(port), "--dir", work,
                  "--save", "", "--appendonly", "yes", "--appendfsync", "always",
                  "--requirepass", password, "--masterauth", password,
                  "--repl-diskless-sync-delay", "0",

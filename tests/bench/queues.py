@@ -4,14 +4,17 @@
     tests/bench/queues.py [BUILD]     a directory with gossamerd and gossamer
 
     PARTS="bullmq scan"   any of: bullmq sidekiq celery rq cache scan commands collections peers
-                          size syncs failover costs
+                          size syncs failover costs waitaof
     HISTORY=1d            of the Redis databases, as an application has it; or off
     ROUNDS=2 SECONDS=1.5  rounds of each row, and the length of each measurement
     QUICK=1               one round of one second, of the first eight parts, only at a follower
+    TLS=1                 clients use TLS with both systems
     PLACEMENT=together    of the Redis databases; or spread
     BASE=DIRECTORY        other binaries to compare with; BASE_PLACEMENT=spread
     KEYS=100000           size of the database for `scan`
     LARGE=2000000         size of the large database for `size`
+    FAILOVER_MB=1000      size of the database for `failover`
+    VALKEY=valkey-server  for `waitaof`, which runs by default only if this is installed
     BENCH_DIR=/tmp        where the servers store their data
 
 docs/explanation/benchmarks.md#job-queues describes the method. The exit status is 1 if a client
@@ -19,6 +22,7 @@ failed. A missed target only shows in the table.
 """
 import itertools
 import os
+import shutil
 import signal
 import statistics
 import sys
@@ -50,7 +54,8 @@ SMALL = 10_000
 LARGE_VALUE = "@" + os.urandom(25_000).hex() + "@"  # both ends differ each time
 QUEUE_DB, CACHE_DB, SCAN_DB, COMMAND_DB = 1, 2, 3, 4
 TRIAL_COUNT = 4000  # requests that show how many fit into SECONDS
-FAILOVERS = 3
+FAILOVERS, FAILOVER_MB = 3, int(os.environ.get("FAILOVER_MB", 1000))
+VALKEY = os.environ.get("VALKEY", "valkey-server")
 
 Client = partial(queue_clients.Client, LIBRARIES)
 Side = Callable[[int], Target]  # where the clients of a database connect
@@ -88,13 +93,14 @@ class Command:
     name: str
     title: str
     database: int = CACHE_DB
+    connections: int = 0  # instead of one for each URL
 
     def titles(self) -> list[str]:
         return [self.title]
 
     def measure(self, target: Target) -> Iterator[tuple[str, Rate]]:
-        size = sizes[target.processes[0].pid, self.database]
-        with Client(self.name, size, len(target.urls), target) as client:
+        size = sizes.get((target.processes[0].pid, self.database), SMALL)
+        with Client(self.name, size, self.connections or len(target.urls), target) as client:
             yield self.title, client.rate(SECONDS)
 
 
@@ -288,6 +294,13 @@ def more_peers() -> None:
                     0.7)
 
 
+def waitaof() -> None:
+    with Peers(BUILD, 3, PLACEMENT) as peers, replicated_redis(VALKEY) as valkey:
+        print_pairs("Both systems reply when two disks have the write.",
+                    [Command("waitaof", "`HSET` and `WAITAOF 1 1`, 50 clients", connections=50)],
+                    {"Gossamer": peers.at_follower, "Valkey": valkey}, 2.0)
+
+
 def more_keys() -> None:
     with Peers(BUILD, 3, PLACEMENT) as large, Peers(BUILD, 3, PLACEMENT) as small:
         load(large.at_follower, CACHE_DB, LARGE)
@@ -341,7 +354,10 @@ def syncs() -> None:
 def pause(peers: Peers, how: signal.Signals) -> tuple[float, int]:
     """Signals the sequencer. Returns the longest gap between writes in ms, and the failed ones."""
     victim = peers.owners(QUEUE_DB)[0]
-    with Client("increment", 0, 1, peers.at_follower(QUEUE_DB)) as client:
+    target = peers.at_follower(QUEUE_DB)
+    with (Client("bullmq-add", "busy", 20, target) as producer,
+          Client("bullmq-work", "busy", 20, target), Client("increment", 0, 1, target) as client):
+        producer.run(producer.exceed(0), 2, float("inf"))
         client.run(client.exceed(0), 1, float("inf"))
         start = time.monotonic()
         victim["process"].send_signal(how)
@@ -360,7 +376,11 @@ def pause(peers: Peers, how: signal.Signals) -> tuple[float, int]:
 
 def failover() -> None:
     with Peers(BUILD, 3, PLACEMENT) as peers:
-        print_header("The longest time without a successful `INCR` at a follower.",
+        queue_clients.redis_benchmark(
+            peers.at_follower(QUEUE_DB), FAILOVER_MB * 100,
+            ["-r", str(2**30), "SET", "page:__rand_int__", os.urandom(5000).hex()])
+        print_header("The longest time without a successful `INCR` at a follower, in a database of "
+                     f"{FAILOVER_MB:,} MB with a busy BullMQ queue.",
                      "The first owner is", "Each trial, ms", "Target, ms", "Failed writes")
         for title, how, wanted in (("killed", signal.SIGKILL, 100), ("frozen", signal.SIGSTOP, "")):
             trials = [pause(peers, how) for _ in range(FAILOVERS)]
@@ -383,8 +403,9 @@ def costs() -> None:
 
 def main() -> int:
     others = {"peers": more_peers, "size": more_keys, "syncs": syncs, "failover": failover,
-              "costs": costs}
-    parts = os.environ.get("PARTS", "").split() or [*RATES, *(() if QUICK else others)]
+              "costs": costs, "waitaof": waitaof}
+    slow = [part for part in others if part != "waitaof" or shutil.which(VALKEY)]
+    parts = os.environ.get("PARTS", "").split() or [*RATES, *(() if QUICK else slow)]
     if unknown := set(parts) - {*RATES, *others}:
         sys.exit(f"unknown PARTS: {' '.join(sorted(unknown))}\n\n{__doc__}")
     if min(KEYS, LARGE) < 1000 or ROUNDS < 1 or SECONDS <= 0:

@@ -7,6 +7,15 @@
 /* node_actor.c */
 bool node_actor_is_present(const struct node *node, uint32_t partition, uint64_t actor);
 
+/* Returns the open round of a partition, or NULL. */
+static inline struct gc_round *node_gc_round_of(struct node *node, uint32_t partition)
+{
+    for (unsigned i = 0; node->state.gc && node->state.gc->open > 0 && i < GC_ROUNDS_MAX; i++)
+        if (node->state.gc->rounds[i].ref != 0 && node->state.gc->rounds[i].partition == partition)
+            return &node->state.gc->rounds[i];
+    return NULL;
+}
+
 /* node_gc_anew.c */
 void node_gc_anew_heard(struct node *node, uint64_t peer, uint32_t partition, uint32_t begun);
 bool node_gc_is_kept_back(const struct node *node, uint32_t partition);
@@ -71,7 +80,6 @@ bool node_gc_is_able(const struct node *node);
 bool node_gc_may_start(struct node *node); /* any round */
 bool node_gc_is_pressed(struct node *node);
 struct gc_round *node_gc_round(struct node *node, uint32_t ref);
-struct gc_round *node_gc_round_of(struct node *node, uint32_t partition);
 void node_gc_progress(struct node *node, struct gc_round *round, enum gc_state state);
 struct gc_round *node_gc_begin(struct node *node, uint32_t partition, uint64_t peer);
 void node_gc_wake(struct node *node); /* sets the next tick */

@@ -112,14 +112,6 @@ struct gc_round *node_gc_round(struct node *node, uint32_t ref)
     return ref != 0 && round->ref == ref ? round : NULL;
 }
 
-struct gc_round *node_gc_round_of(struct node *node, uint32_t partition)
-{
-    for (unsigned i = 0; node->state.gc && node->state.gc->open > 0 && i < GC_ROUNDS_MAX; i++)
-        if (node->state.gc->rounds[i].ref != 0 && node->state.gc->rounds[i].partition == partition)
-            return &node->state.gc->rounds[i];
-    return NULL;
-}
-
 /* What may follow a state: a bit for each. A round ends in any. */
 #define NEXT(state) (1u << (state))
 static const uint16_t round_next[] = {[GC_FREE] = NEXT(GC_READ),

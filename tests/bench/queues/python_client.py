@@ -30,10 +30,14 @@ def count(units=1):
     os.write(PROGRESS, b"." * units)
 
 
+def celery_url(url):
+    return f"{url}?ssl_cert_reqs=required" if url.startswith("rediss:") else url
+
+
 def celery_add(queue, _, url):
     from celery import Celery
 
-    app = Celery(broker=url)
+    app = Celery(broker=celery_url(url))
     while True:
         app.send_task("mail", (TEXT.decode(),), queue=queue)
         count()
@@ -42,7 +46,7 @@ def celery_add(queue, _, url):
 def celery_work(queue, processes, url):
     from celery import Celery, signals
 
-    app = Celery(broker=url, backend=url)
+    app = Celery(broker=celery_url(url), backend=celery_url(url))
 
     @app.task(name="mail")
     def mail(text):

@@ -284,6 +284,12 @@ static void net_scan_shown(struct net_reply *reply, const struct result_scan *sc
         memcpy(reply->next, scan->next.data, scan->next.size);
 }
 
+static void net_versions_shown(struct net_reply *reply, const struct result *result)
+{
+    for (; reply->items < result->versions.count && reply->items < 64; reply->items++)
+        reply->numbers[reply->items] = result->versions.items[reply->items].writer;
+}
+
 /* Copies the part of a result that depends on its kind. */
 static void net_family_shown(struct net_reply *reply, const struct result *result)
 {
@@ -299,8 +305,7 @@ static void net_family_shown(struct net_reply *reply, const struct result *resul
         net_name_shown(reply->names[0], result->watch.key);
         break;
     case OP_VERSIONS:
-        for (; reply->items < result->versions.count && reply->items < 64; reply->items++)
-            reply->numbers[reply->items] = result->versions.items[reply->items].writer;
+        net_versions_shown(reply, result);
         break;
     case OP_SCAN:
         net_scan_shown(reply, &result->scan);
