@@ -7,7 +7,8 @@
 
 #define RUNS_MAX 100u     /* then the request is declined */
 #define FULL_TRIES_MAX 4u /* then even the reserves of the disks are used up */
-#define RUNS_PER_WAIT 10u /* as which a wait for a lock or a chunk counts */
+#define RUNS_PER_LOCK 10u /* as which a wait for a lock counts */
+#define RUNS_PER_CHUNK 2u /* the same for a poll, so that a chunk may take a second */
 #define QUERY_POLL_US INSTANT_MS(200)
 #define ROW_POLL_US INSTANT_MS(20) /* a load normally ends the pause earlier */
 #define CHUNK_POLL_US INSTANT_MS(1)
@@ -108,7 +109,8 @@ static void direct_await(struct direct *direct)
         node_log_await_row(node, direct->log, task);
         return;
     }
-    task->retry.waits += RUNS_PER_WAIT;
+    task->retry.waits =
+        (uint8_t)(task->retry.waits + (key->is_loaded ? RUNS_PER_CHUNK : RUNS_PER_LOCK));
     op.ns = task->op.ns;
     op.key = key->name;
     if (key->is_loaded) {

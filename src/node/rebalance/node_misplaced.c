@@ -228,10 +228,14 @@ static bool misplaced_row(struct node *node, const struct store_row *row)
     return misplaced->open < CARRIES_MAX && node_misplaced_carry(node, row->key, body, 0);
 }
 
+/* A move does not wait for a quiet moment. Until its rows have left this peer, anti-entropy makes
+ * the others carry them again and again, which can keep it busy for good. */
 static bool misplaced_may_work(struct node *node)
 {
     return node->phase == NODE_OPEN && node->state.misplaced->open == 0 && !node->is_read_only &&
-           node_space_move_awaits(node) == 0 && node_tasks_active(node) <= node_tasks_max(node) / 4;
+           node_space_move_awaits(node) == 0 &&
+           (node_space_is_moving(node, SLICE_NONE) ||
+            node_tasks_active(node) <= node_tasks_max(node) / 4);
 }
 
 static void misplaced_walked(struct node *node, enum status status)
