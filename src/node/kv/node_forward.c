@@ -217,6 +217,31 @@ bool node_forward_returns(struct node *node, const struct node_task *task)
     return rank >= 0 && node_forward_is_first(node, task, &owners, (uint8_t)rank);
 }
 
+/* Starts again with the first owner. The earlier attempts of a direct request may have committed,
+ * but its id lets it take effect only once. */
+static void forward_restart(struct node *node, struct node_task *task)
+{
+    task->coord.is_sent |= task->away.tries > task->away.declines;
+    task->away.tries = task->away.declines = 0;
+    node_task_pause(node, task);
+}
+
+bool node_forward_yields(struct node *node, struct node_task *task)
+{
+    struct place_owners owners =
+        place_owners(node->place, place_partition(node->place, task->hash_prefix));
+    uint64_t first = owners.count > 0 ? owners.peers[0].id8 : node->self;
+
+    if (first == node->self || !node_peer_is_reachable(node, first) ||
+        forward_is_last(node, task, first))
+        return false;
+    if (task->kind == TASK_OP)
+        node_task_fail(node, task, STATUS_NOT_OWNER);
+    else
+        forward_restart(node, task);
+    return true;
+}
+
 void node_forward(struct node *node, struct node_task *task, const struct place_owners *owners)
 {
     uint64_t ids[SET_MAX];
@@ -435,6 +460,12 @@ void node_forward_answered(struct node *node, uint64_t peer, const struct frame 
     if (!node_away_answered(node, task, peer, reply, forward_is_declined(reply)))
         return; /* the other may do better */
     ensure(task->away.tries > 0);
+    if (status_from_wire(reply->status) == STATUS_NOT_OWNER && node_op_is_direct(&task->op)) {
+        task->away.declines += forward_is_declined(reply);
+        node_place_differs(node, peer);
+        forward_restart(node, task);
+        return;
+    }
     if (forward_is_declined(reply)) {
         enum status status = status_from_wire(reply->status);
 

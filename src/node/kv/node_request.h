@@ -80,6 +80,9 @@ void node_coord_row(struct node *node, struct node_task *task, enum status statu
 bool node_forward_all_own(const struct node *node, const struct place_owners *owners);
 /* Tells whether a change that waits for a round of ours should go to another owner instead. */
 bool node_forward_returns(struct node *node, const struct node_task *task);
+/* Returns a direct request to the first owner, after this peer was deposed as the sequencer. If it
+ * stayed, the two would keep deposing each other. False: there is no better owner. */
+bool node_forward_yields(struct node *node, struct node_task *task);
 /* Restarts the default timeout of the requests that wait for a long request at a sequencer, which
  * may be silent for `excused_us` from now. */
 void node_forward_extend(struct node *node, uint64_t sequencer, struct slice ns,

@@ -437,6 +437,6 @@ void node_direct_logged(struct node *node, struct node_task *task,
              (outcome->status == STATUS_NO_SPACE &&
               (task->op.kv.update == UPDATE_BARRIER || task->pauses >= FULL_TRIES_MAX)))
         node_task_fail(node, task, outcome->status);
-    else
+    else if (outcome->status != STATUS_CONFLICT || !node_forward_yields(node, task))
         node_task_pause(node, task);
 }
