@@ -295,6 +295,9 @@ static bool forward_stays(struct node *node, struct node_task *task)
         (node->now >= task->away.sent + BUSY_RTTS * (uint64_t)view->rtt_us &&
          !node_op_needs_log(node, &task->op)))
         return false;
+    /* Without a recent notice of the sequencer, the request or its reply may have been lost. */
+    if (node->now >= task->away.sent + LAST_US_MAX && node->now >= peer->excused_until + ORDER_US)
+        return false;
     task->away.turn_end = instant_min(node->now + ORDER_US / 2, task->deadline);
     heap_set(&node->timers, &task->timer.in_timers, task->away.turn_end);
     return true;
