@@ -447,7 +447,7 @@ void node_forward_answered(struct node *node, uint64_t peer, const struct frame 
     struct node_outcome outcome;
 
     node_history_raise(node, reply->floor);
-    if (frame->request == 0)
+    if (frame->request == 0 && reply->object.size > 0)
         node_forward_extend(node, peer, reply->object, instant_min(reply->revision, EXTEND_US_MAX));
     if (task && forward_is_late_success(task, peer, reply)) {
         forward_outcome(node, reply, &outcome);

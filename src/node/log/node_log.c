@@ -466,6 +466,7 @@ static void node_logs_expire(struct node *node)
             node_log_resume(node, &log->waiters, &(struct node_outcome){.status = STATUS_COLD});
         if (log->send_at <= node->now)
             node_log_send_delayed(node, log);
+        node_logs_wake(node, node_log_break_silence(node, log));
         node_logs_wake(node,
                        instant_min(log_deadline(log), instant_min(log->send_at, log->continue_at)));
     }

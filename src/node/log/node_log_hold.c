@@ -6,7 +6,8 @@
 #define ITERATION_WORK 1000000u    /* units (script.h), after which no request begins: 10 ms */
 #define HELD_SIZE_MAX (512u << 20) /* bytes of all paused requests */
 #define ALIVE_US INSTANT_MS(100)
-#define BYTES_PER_US 32u /* of a request's memory that even a slow machine commits */
+#define BYTES_PER_US 32u           /* of a request's memory that even a slow machine commits */
+#define SLOW_ROUND_US INSTANT_S(1) /* after which another owner may do better */
 #define OVERLOAD_US INSTANT_S(1)
 #define EXCUSED_US_MAX INSTANT_S(3)
 
@@ -57,7 +58,16 @@ void node_log_unhold(struct node *node, struct node_log *log, struct list *waite
     hold_resume(node, log);
 }
 
-/* The notice is a reply to no request. It also excuses some silence: a commit cannot pause, and an
+/* A notice is a reply to no request. */
+static void hold_notify(struct node *node, const struct message *notice)
+{
+    node->state.logs->notified_at = node->now;
+    list_each (struct node_peer, peer, &node->peer_list, in_peers)
+        if (peer->link && peer->link->state == LINK_READY)
+            node_send_reply(node, peer->id8, 0, notice);
+}
+
+/* The notice also excuses some silence: a commit cannot pause, and an
  * overloaded peer has long loop iterations. A takeover would only add to the work. */
 void node_log_keep_alive(struct node *node, struct node_log *log)
 {
@@ -73,9 +83,20 @@ void node_log_keep_alive(struct node *node, struct node_log *log)
     if (has_just_begun && (excused_us < ALIVE_US || !log->hold))
         return;
     node_forward_extend(node, node->self, log->ns, excused_us);
-    list_each (struct node_peer, peer, &node->peer_list, in_peers)
-        if (peer->link && peer->link->state == LINK_READY)
-            node_send_reply(node, peer->id8, 0, &notice);
+    hold_notify(node, &notice);
+}
+
+instant node_log_break_silence(struct node *node, const struct node_log *log)
+{
+    instant *last = &node->state.logs->notified_at;
+    instant due = (*last > log->driven_at ? *last : log->driven_at) + ALIVE_US;
+
+    if (log->driver == 0 || due > log->driven_at + SLOW_ROUND_US)
+        return INSTANT_NEVER;
+    if (due > node->now)
+        return due;
+    hold_notify(node, &(struct message){.kind = MESSAGE_OP_REPLY});
+    return node->now + ALIVE_US;
 }
 
 bool node_log_continue(struct node *node, struct node_log *log)

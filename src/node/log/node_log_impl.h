@@ -255,6 +255,7 @@ struct node_logs {
     struct list installs; /* struct log_install, the oldest first */
     size_t memory;        /* bytes that the rows of all logs are charged */
     size_t held_size;     /* bytes of all paused requests */
+    instant notified_at;  /* when the last notice went to the other peers */
     instant due;          /* of the timer; 0: it was never set */
 };
 
@@ -336,6 +337,9 @@ bool node_log_is_busy(const struct node_log *log);
 bool node_log_continue(struct node *node, struct node_log *log);
 /* Notifies the entry peers that the log is making progress, so that their requests keep waiting. */
 void node_log_keep_alive(struct node *node, struct node_log *log);
+/* Shows the other peers that this one is alive while a round waits for slow disks. Returns when to
+ * call it again. */
+instant node_log_break_silence(struct node *node, const struct node_log *log);
 /* Ends a paused request without a commit, and moves its task to `waiters`. */
 void node_log_unhold(struct node *node, struct node_log *log, struct list *waiters);
 

@@ -412,3 +412,26 @@ TEST(test_an_owner_that_a_lock_excludes_passes_its_requests_on)
     assert_in_range(log.net->now - start, 0, INSTANT_MS(200));
     net_delete(log.net);
 }
+
+TEST(test_slow_disks_cause_no_takeover)
+{
+    struct log_net log = log_net(3);
+    struct op op = log_increments(1);
+    ticket asked;
+
+    log_increment(log.net, log.owners[1], 1);
+    net_run(log.net, 2000);
+    for (unsigned i = 0; i < 10; i++) {
+        for (unsigned peer = 0; peer < 3; peer++)
+            log.net->peers[peer].is_held = true;
+        asked = net_ask(log.net, log.owners[1], &op);
+        net_run(log.net, 900);
+        assert_int_not_equal(log.net->reply.ticket, asked);
+        for (unsigned peer = 0; peer < 3; peer++)
+            log.net->peers[peer].is_held = false;
+        net_run(log.net, 130);
+        assert_int_equal(log.net->reply.ticket, asked);
+    }
+    assert_int_equal(counted(log.net, METRIC_LOG_TAKEOVERS), 1);
+    net_delete(log.net);
+}
