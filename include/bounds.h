@@ -14,10 +14,12 @@
 #define CRDT_LEVELS_MAX 8              /* maps inside maps */
 #define VALUE_SIZE_MAX (8u << 20)      /* bytes; hard ceiling of http.value_max */
 #define ANSWERS_SIZE_MAX                                                                           \
-    (VALUE_SIZE_MAX + 4096u)             /* bytes of an edit's answers: a value, framed            \
-                                          */
-#define VALUE_SIZE_DEFAULT (1u << 20)    /* bytes; http.value_max */
-#define TRANSACTION_SIZE_MAX (64u << 20) /* bytes of a Redis program that a sequencer runs */
+    (VALUE_SIZE_MAX + 4096u)          /* bytes of an edit's answers: a value, framed               \
+                                       */
+#define VALUE_SIZE_DEFAULT (1u << 20) /* bytes; http.value_max */
+#define STRING_SIZE_MAX (64u << 20)   /* bytes of a Redis string */
+/* Bytes of a Redis program that a sequencer runs: any string, and its command. */
+#define TRANSACTION_SIZE_MAX (STRING_SIZE_MAX + 65536u)
 #define LOG_TAIL_SIZE_MAX (VALUE_SIZE_MAX + (1u << 20)) /* bytes: any row, and replies */
 #define META_SIZE_MAX 4096     /* bytes of encoded metadata: 2 KiB of the user's, types, framing */
 #define META_GIVEN_MAX 3840    /* of those in a write; the core adds locks and the state of Paxos */
@@ -146,7 +148,9 @@
 #define CODING_SIZE_MAX (2u << 20) /* the loop stands still for it: 10 ms as gzip */
 #define RESP_ARGS_MAX 1048576u     /* elements of a Redis command, as there */
 #define RESP_COMMAND_MAX                                                                           \
-    (VALUE_SIZE_MAX + 65536u)          /* bytes of one: any value fits, and an MSET like a batch */
+    (VALUE_SIZE_MAX + 65536u) /* bytes of one: any value fits, and an MSET like a batch */
+#define RESP_LONG_COMMAND_MAX                                                                      \
+    TRANSACTION_SIZE_MAX               /* of one with strings, in a `together` database */
 #define RESP_COMMANDS_MAX 256u         /* kinds of them */
 #define RESP_SCRIPTS_MAX 1024u         /* texts of scripts that a peer remembers */
 #define RESP_SCRIPT_STEPS 10000000u    /* instructions of one: 100 ms */
@@ -162,10 +166,8 @@
 #define EDGE_PIPELINE_MAX 128         /* requests of one connection in work */
 #define EDGE_INPUT_SLACK (256u << 10) /* bytes read ahead of the request in work: four reads */
 #define EDGE_OUTPUT_HIGH (1u << 20)   /* unsent bytes above which no further request is taken */
-#define EDGE_REPLY_MAX                                                                             \
-    (64u << 20)                      /* one reply: an object of 16 MiB as base64 in JSON, and room \
-                                      */
-#define EDGE_OUTPUT_MAX (256u << 20) /* unsent bytes of one connection; beyond it is cut */
+#define EDGE_REPLY_MAX TRANSACTION_SIZE_MAX /* any string, or an object of 16 MiB as base64 */
+#define EDGE_OUTPUT_MAX (256u << 20)        /* unsent bytes of one connection; beyond it is cut */
 #define EDGE_WATCH_HIGH                                                                            \
     (256u << 10)                 /* unsent bytes above which a watcher is cut: it reads again      \
                                   */

@@ -22,6 +22,7 @@ struct redis_edit {
     uint64_t wall_ms;
     uint64_t default_expiry;   /* wall ms, for a new value without a time to live; 0: never */
     uint64_t seed;             /* for random choices */
+    uint32_t plain_max;        /* as in struct value_call */
     struct key_events *events; /* receives the keyspace events; may be NULL */
     bool *was_absent;          /* set if a command found no value; may be NULL */
     uint64_t *expired_fields;  /* counts those that a change removes; may be NULL */
@@ -62,6 +63,7 @@ enum {
     CMD_MOVES = 1 << 14,         /* it pushes the element for which it has waited */
     CMD_STREAMS = 1 << 15,       /* it reads streams, and waits if it has the option BLOCK */
     CMD_PUBLIC = 1 << 16,        /* it needs no token */
+    CMD_LONG = 1 << 17,          /* its arguments may be long strings */
 };
 
 #define REDIS_OOM "OOM command not allowed when used memory > 'maxmemory'."

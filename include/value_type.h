@@ -28,6 +28,7 @@ struct value_call {
     struct date_clock *clock;  /* the time that commands report; NULL: they report `wall_ms` */
     uint64_t default_expiry;   /* wall ms, for a new value without a time to live; 0: never */
     uint64_t seed;             /* for random choices */
+    uint32_t plain_max;        /* bytes of a string above which it is split into chunks; 0: 8 MiB */
     struct key_events *events; /* receives the keyspace events of the change; may be NULL */
     bool *was_absent;          /* set if a command found no value; may be NULL */
     uint64_t *expired_parts;   /* counts the expired parts that a change removes; may be NULL */

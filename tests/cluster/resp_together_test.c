@@ -35,7 +35,8 @@ TEST(test_a_transaction_may_be_larger_than_a_tail)
 
     memset(value, 'v', 1000000);
     memcpy(value + 1000000, "\r\n", 2);
-    assert_string_equal(redis_ask(fd, "MULTI"), "+OK\r\n");
+    redis_send(fd, "MULTI\r\n", 7);
+    assert_int_equal(recv(fd, head, 5, MSG_WAITALL), 5);
     for (unsigned i = 0; i < 20; i++) {
         redis_send(fd, head, (size_t)snprintf(head, sizeof head, set, i));
         redis_send(fd, value, 1000002);
@@ -48,5 +49,31 @@ TEST(test_a_transaction_may_be_larger_than_a_tail)
     assert_string_equal(redis_ask(fd, "STRLEN big00"), ":1000000\r\n");
     assert_string_equal(redis_ask(fd, "STRLEN big19"), ":1000000\r\n");
     close(fd);
+    free(value);
+}
+
+TEST(test_a_string_may_be_larger_than_a_row)
+{
+    static const char set[] = "*3\r\n$3\r\nSET\r\n$4\r\nlong\r\n", head[] = "$9000000\r\n";
+    const size_t size = strlen(head) + 9000000 + 2;
+    char *value = malloc(size), *reply = malloc(size);
+    int fd = redis_connect(ports[1]);
+
+    for (size_t i = 0; i < size; i++)
+        value[i] = i < strlen(head) ? head[i] : (char)('a' + i % 23);
+    memcpy(value + size - 2, "\r\n", 2);
+    redis_send(fd, set, strlen(set));
+    redis_send(fd, value, size);
+    assert_string_equal(redis_ask(fd, "RENAME long moved"), "+OK\r\n+OK\r\n");
+    close(fd);
+    fd = redis_connect(ports[0]);
+    redis_send(fd, "GET moved\r\n", 11);
+    assert_int_equal(recv(fd, reply, size, MSG_WAITALL), size);
+    assert_memory_equal(reply, value, size);
+    assert_string_equal(redis_ask(fd, "APPEND moved !"), ":9000001\r\n");
+    assert_string_equal(redis_ask(fd, "TYPE moved"), "+string\r\n");
+    assert_string_equal(redis_ask(fd, "DEL moved"), ":1\r\n");
+    close(fd);
+    free(reply);
     free(value);
 }

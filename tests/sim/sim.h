@@ -222,14 +222,15 @@ struct sim_plan {
     bool has_rollbacks;                      /* all peers write under the same actor */
     bool has_full_disks;                     /* profile `all` */
     bool is_together;                        /* strong namespaces have placement=together */
-    bool has_placement_moves;                /* they are also `spread` for a while */
-    bool has_rot;                            /* sim_rot.c */
-    bool has_group_commit;                   /* batches that wait for the disk share a sync */
-    bool has_stale_reads;   /* writes may commit between a read and the delivery of its result */
-    bool has_exact_delay;   /* no write joins an earlier delivery; only without faults */
-    bool has_equal_clocks;  /* otherwise they differ by up to 2 s from the start */
-    uint64_t wall_start_ms; /* the true time at which the run starts */
-    bool is_immediate;      /* stores may take a write within a step */
+    uint32_t plain_max; /* as in struct node_config; HTTP clients cannot read longer strings */
+    bool has_placement_moves; /* they are also `spread` for a while */
+    bool has_rot;             /* sim_rot.c */
+    bool has_group_commit;    /* batches that wait for the disk share a sync */
+    bool has_stale_reads;     /* writes may commit between a read and the delivery of its result */
+    bool has_exact_delay;     /* no write joins an earlier delivery; only without faults */
+    bool has_equal_clocks;    /* otherwise they differ by up to 2 s from the start */
+    uint64_t wall_start_ms;   /* the true time at which the run starts */
+    bool is_immediate;        /* stores may take a write within a step */
     uint32_t fault_every_ms;
     uint32_t safety_s;
     bool has_reader;        /* profile rows: somebody reads all rows */

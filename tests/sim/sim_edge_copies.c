@@ -1,6 +1,8 @@
 /* sim_edge_copies.c: clients move sorted sets between two keys, with commands that a sequencer runs
  * as jobs (redis_job.h). The sets are large enough to be written as chunks.
  *
+ * Each increment of a set also sets a bit in a long string.
+ *
  *   F30 a set is in exactly one of its keys, and has all its members and increments */
 #include "sim_edge.h"
 
@@ -59,13 +61,17 @@ static void copies_on_move(struct front_client *client, uint32_t tag,
 static void copies_on_read(struct front_client *client, uint32_t least,
                            const struct front_reply *reply)
 {
-    int64_t keys, members, sum;
+    int64_t keys, members, sum, bits;
 
     if (reply->outcome != FRONT_DONE)
         return;
     keys = front_number(json_array_get(reply->value, 0));
     members = front_number(json_array_get(reply->value, 1));
     sum = front_number(json_array_get(reply->value, 2));
+    bits = front_number(json_array_get(reply->value, 3));
+    if (bits != sum)
+        sim_fail(client->front->sim, "F30: set %u has %lld increments, but %lld bits", client->rank,
+                 (long long)sum, (long long)bits);
     if (keys != 1 || members != MEMBERS || sum < least || sum > copies_set_of(client)->sent)
         sim_fail(client->front->sim,
                  "F30: set %u is in %lld keys, with %lld members and %lld of %u increments",
@@ -76,7 +82,7 @@ static void copies_read(struct front_client *client, struct front_request on)
 {
     copies_send(client, on, "local\tn,sum=0,0;",
                 "for\t_,m\tin\tipairs(r('zrange',a,0,-1))do\tn,sum=n+1,sum+r('zscore',a,m)end;"
-                "return{r('exists',a,b),n,sum}");
+                "return{r('exists',a,b),n,sum,r('bitcount',KEYS[1]..'.bits')}");
 }
 
 static void copies_next(struct front_client *client)
@@ -89,8 +95,10 @@ static void copies_next(struct front_client *client)
                     "if\tr('exists',a)==0\tthen\tfill()end");
     } else if (how < FRONT_COUNT(MOVES)) {
         set->sent++;
-        copies_send(client, FRONT_ON(copies_on_move, 0), "r('zincrby',a,1,string.rep('m',30)..7)",
-                    MOVES[how]);
+        copies_send(
+            client, FRONT_ON(copies_on_move, 0),
+            "r('setbit',KEYS[1]..'.bits',80000+701*r('zincrby',a,1,string.rep('m',30)..7),1)",
+            MOVES[how]);
     } else {
         copies_read(client, FRONT_ON(copies_on_read, set->acked));
     }

@@ -81,6 +81,7 @@ static void peer_config(struct sim *sim, struct sim_node *peer, struct node_conf
                                    .sql_memory = 64u << 20,
                                    .chunks_inline_max = 6000,
                                    .stored_size_min = 1000,
+                                   .plain_max = sim->plan.plain_max,
                                    .split_size = sim->plan.network == PROFILE_WAN ? 0 : 1500,
                                    .log_memory = (uint64_t)16384 << sim->seed % 4 * 4,
                                    .retry_percent = 20,

@@ -14,6 +14,7 @@ static void sequencer_draw(uint64_t seed, struct sim_plan *plan)
     prng_init(&rng, seed ^ 0x5e90e7ull);
     plan->is_together = plan->has_stale_reads = true;
     plan->is_calm = false;
+    plan->plain_max = 10000;
     plan->replicas = plan->replicas == 1 ? 3 : plan->replicas;
     plan->fault_every_ms = (uint32_t)prng_between(&rng, 100, 700);
     plan->safety_s = 6;

@@ -397,8 +397,8 @@ static void key_take_page(const struct copy *copy, struct copy_key *key)
     } else if (page && ttl && (page->type == REDIS_REPLY_NIL || ttl->integer == TTL_GONE)) {
         key->next = key->is_begun ? STAGE_CLEAR : STAGE_OVER;
         key->is_in_place = false;
-    } else if (page && page->len > VALUE_SIZE_MAX) {
-        snprintf(key->why, sizeof key->why, "the value is larger than 8 MiB");
+    } else if (page && page->len > STRING_SIZE_MAX) {
+        snprintf(key->why, sizeof key->why, "the value is larger than 64 MiB");
     } else if (page && ttl) {
         key->expires_s = ttl->integer < 0 ? 0 : cli_now_s() + (double)ttl->integer / 1000;
         key->next = key_write_page(copy, key, page) ? STAGE_PAGES : STAGE_END;

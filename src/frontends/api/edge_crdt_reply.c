@@ -223,6 +223,8 @@ void edge_crdt_mismatch(struct edge_answer *answer, const struct result *result)
             held = edge_type_text(type);
     if (types == 1u << TYPE_REDIS && result->value_count > 0 && result->values[0].body.size > 0)
         held = redis_type_name(result->values[0].body);
+    if (types == 1u << TYPE_REDIS && strcmp(held, "string") == 0)
+        held = "Redis string above 8 MiB";
     edge_text_copy(ns, sizeof ns, slot->ns);
     edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH,
                    crdt_is_mixed(types) ? "the key holds values of several types, one of them a "

@@ -165,6 +165,7 @@ struct resp {
     struct resp_queue *queue;     /* owned; NULL: nothing is queued or watched */
     struct buffer deletes;        /* the parts of the transaction of a FLUSHDB */
     struct resp_program *program; /* owned; NULL unless the commands in flight are a program */
+    bool meets_long_string;       /* a GET has found one, and is planned again as a program */
     bool is_declined;             /* the sequencer has declined the next command */
     struct resp_atomic atomic;    /* of the command in flight */
     uint32_t unbatched;           /* commands that run one by one, because their program failed */
@@ -508,6 +509,15 @@ static inline void resp_txn_ask(struct resp_call *call, struct slice parts)
     call->op->kv.update = UPDATE_TXN;
     call->op->kv.is_multi_row = true;
 }
+#define RESP_TOO_LARGE                                                                             \
+    "a command is limited to 8 MiB (64 MiB for strings), and a value to http.value_max"
+/* Returns the bytes of the largest command that is worth parsing. */
+static inline uint32_t resp_command_max(const struct edge *edge)
+{
+    return edge->config.resp_value_max ? RESP_LONG_COMMAND_MAX : RESP_COMMAND_MAX;
+}
+/* Returns whether a command is too large for anything but a program at a sequencer. */
+bool resp_is_long(const struct resp_call *call);
 /* resp_steps_clear empties a slot's text, to take the steps or parts of an op. */
 static inline void resp_steps_clear(struct buffer *text)
 {

@@ -32,7 +32,7 @@ bool resp_keep(struct resp_call *call)
 
     for (uint32_t i = 0; i < call->count; i++)
         size += sizeof(uint32_t) + call->args[i].size;
-    echo->max = RESP_COMMAND_MAX + RESP_ARGS_MAX * sizeof(uint32_t);
+    echo->max = RESP_LONG_COMMAND_MAX + RESP_ARGS_MAX * sizeof(uint32_t);
     if (!buffer_reserve(echo, size))
         return edge_refuse(call->fault, PROBLEM_OVERLOADED, "no memory");
     for (uint32_t i = 0; i < call->count; i++) {
@@ -64,7 +64,8 @@ static void resp_args_again(struct resp_call *call)
 bool resp_read_ahead(struct resp_call *next, size_t *at)
 {
     struct edge *edge = next->conn->edge;
-    const struct resp_bounds bounds = {edge->config.args_max, RESP_COMMAND_MAX, RESP_COMMAND_MAX};
+    const struct resp_bounds bounds = {edge->config.args_max, resp_command_max(edge),
+                                       resp_command_max(edge)};
     struct slice bytes = edge_conn_unread(next->conn);
     struct resp_parser parser = {0};
 

@@ -96,8 +96,7 @@ static enum edge_step resp_step_long(struct edge_conn *conn)
     resp->parser = (struct resp_parser){0};
     if (resp->multi == MULTI_EMPTY || resp->multi == MULTI_QUEUED)
         resp_refuse(resp);
-    resp_tell(conn, PROBLEM_TOO_LARGE, "",
-              "a command is limited to 8 MiB, and a value to http.value_max");
+    resp_tell(conn, PROBLEM_TOO_LARGE, "", RESP_TOO_LARGE);
     return STEP_AGAIN;
 }
 
@@ -107,7 +106,8 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
     struct resp *resp = resp_of(conn);
     struct edge *edge = conn->edge;
     struct slice bytes = edge_conn_unread(conn);
-    struct resp_bounds bounds = {edge->config.args_max, RESP_COMMAND_MAX, RESP_COMMAND_MAX};
+    struct resp_bounds bounds = {edge->config.args_max, resp_command_max(edge),
+                                 resp_command_max(edge)};
     struct resp_call call;
     enum status status;
     enum edge_step step;
@@ -248,7 +248,7 @@ static void resp_revoke(struct edge_conn *conn, bool is_final)
 static bool resp_wants_read(const struct edge_conn *conn)
 {
     return edge_conn_has_capacity(conn) && !resp_of(conn)->is_ended &&
-           conn->input.size - conn->start < RESP_COMMAND_MAX;
+           conn->input.size - conn->start < resp_command_max(conn->edge);
 }
 
 static instant resp_deadline(const struct edge_conn *conn)

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include "files.h"
 #include "keyname.h"
+#include "redis.h"
 #include "resp.h"
 #include "table.h"
 
@@ -35,6 +36,12 @@ enum resp_verdict resp_too_large(struct resp_call *call)
                       " MiB: request less data at once");
 }
 
+static bool resp_has_long_string(const struct result *result)
+{
+    return result->types == 1u << TYPE_REDIS && result->value_count > 0 &&
+           strcmp(redis_type_name(result->values[0].body), "string") == 0;
+}
+
 enum resp_verdict resp_other_type(struct resp_call *call, const struct result *result)
 {
     unsigned type = result->types ? (unsigned)__builtin_ctz(result->types) : 0;
@@ -43,6 +50,8 @@ enum resp_verdict resp_other_type(struct resp_call *call, const struct result *r
         return resp_fault(call, PROBLEM_TYPE_MISMATCH, "The field holds a ",
                           edge_type_text(result->field.data[result->field.size - 1]),
                           ": remove it with HDEL first");
+    if (resp_has_long_string(result))
+        return resp_fault(call, PROBLEM_TOO_LARGE, "the string exceeds 8 MiB: read it with GET");
     if (type == TYPE_REDIS)
         return resp_fault(call, PROBLEM_TYPE_MISMATCH,
                           "Operation against a key holding the wrong kind of value");
@@ -113,6 +122,14 @@ bool resp_value_text(const struct result *result, char number[EDGE_NUMBER_TEXT],
     return result->types == 1u << TYPE_COUNTER && !result->is_beyond;
 }
 
+/* Only a program reads chunks. */
+static enum resp_verdict resp_read_long_string(struct resp_call *call)
+{
+    call->resp->meets_long_string = call->slot->must_restart = true;
+    call->slot->resp.step = UINT32_MAX; /* the next step is the first */
+    return RESP_OP;
+}
+
 RESP_RENDER(resp_value)
 {
     char number[EDGE_NUMBER_TEXT];
@@ -124,6 +141,8 @@ RESP_RENDER(resp_value)
         return resp_refused(call, result);
     else if (resp_value_text(result, number, &text))
         resp_put_bulk(call->out, text);
+    else if (resp_has_long_string(result) && resp_is_ordered(call))
+        return resp_read_long_string(call);
     else
         return resp_other_type(call, result);
     return RESP_DONE;
@@ -140,7 +159,8 @@ RESP_RENDER(resp_value_or_null)
     if (result->status == STATUS_OK && resp_value_text(result, number, &text))
         resp_put_bulk(call->out, text);
     else if (result->status == STATUS_OK &&
-             result->types & (1u << TYPE_VALUE | 1u << TYPE_COUNTER | 1u << TYPE_HLL))
+             (result->types & (1u << TYPE_VALUE | 1u << TYPE_COUNTER | 1u << TYPE_HLL) ||
+              resp_has_long_string(result)))
         return resp_other_type(call, result);
     else
         resp_put_null(call->out, call->resp);

@@ -39,9 +39,11 @@ bool resp_program_open(struct resp_call *first)
 {
     struct resp *resp = first->resp;
     const struct resp_command *command = first->command;
-    bool is_needed = command->flags & CMD_EXEC
-                         ? resp_exec_runs(first)
-                         : resp_is_ordered(first) && resp_program_is_needed(first);
+    bool is_needed =
+        command->flags & CMD_EXEC
+            ? resp_exec_runs(first)
+            : resp_is_ordered(first) &&
+                  (resp->meets_long_string || resp_program_is_needed(first) || resp_is_long(first));
     bool is_avoided = resp->unbatched > 0 || first->conn->edge->wall_status != STATUS_OK ||
                       resp_peer(first->conn->edge)->was_isolated;
     bool is_alone = is_avoided || resp->is_declined || resp->track;
@@ -55,7 +57,7 @@ bool resp_program_open(struct resp_call *first)
     struct resp_program *program;
 
     resp->unbatched -= resp->unbatched > 0;
-    resp->is_declined = false;
+    resp->is_declined = resp->meets_long_string = false;
     if (resp->atomic.is_locking || (!is_needed && (!is_wanted || !resp_is_ordered(first))) ||
         !(program = resp->program = malloc(sizeof *program)))
         return false;

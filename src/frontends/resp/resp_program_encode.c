@@ -243,7 +243,6 @@ bool resp_program_encode(struct resp_call *first, bool is_prepared)
                 break;
         }
     program->count = count;
-    program->is_local |= !program->is_needed && size > PROGRAM_DIRECT_MAX;
     encoder.out->size = size;
     resp_args(first); /* reading the others has overwritten them */
     return program->units > 0;

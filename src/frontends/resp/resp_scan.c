@@ -36,7 +36,7 @@ static void scan_put(struct edge_out *out, struct slice name)
 
 bool resp_kind_is_vague(struct slice type, const struct result_item *item)
 {
-    static const char *const types[] = {"list", "set", "hash", "zset", "stream"};
+    static const char *const types[] = {"list", "set", "hash", "zset", "stream", "string"};
     bool is_one = false;
 
     for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)

@@ -350,6 +350,17 @@ static bool resp_unknown(struct resp_call *call)
                        "', with args beginning with: ", args);
 }
 
+bool resp_is_long(const struct resp_call *call)
+{
+    size_t size = 0;
+
+    if (!(call->command->flags & (CMD_LONG | CMD_SCRIPT)))
+        return false;
+    for (uint32_t i = 0; i < call->count; i++)
+        size += call->args[i].size;
+    return size > VALUE_SIZE_MAX && resp_is_together(call);
+}
+
 /* One that is too long is refused like any other mistake: those behind it are still understood. */
 static bool resp_fits(struct resp_call *call)
 {
@@ -358,12 +369,16 @@ static bool resp_fits(struct resp_call *call)
 
     if (call->conn->start - call->slot->resp.at <= most)
         return true;
+    if (config->resp_value_max && resp_is_long(call))
+        most = STRING_SIZE_MAX;
+    else if (call->conn->start - call->slot->resp.at > RESP_COMMAND_MAX)
+        return edge_refuse(call->fault, PROBLEM_TOO_LARGE, RESP_TOO_LARGE);
     for (uint32_t i = 0; i < call->count; i++)
         if (call->args[i].size > most)
             return edge_refuse(call->fault, PROBLEM_TOO_LARGE,
-                               config->resp_value_max
-                                   ? "an argument is longer than 8 MiB"
-                                   : "an argument is longer than http.value_max");
+                               !config->resp_value_max ? "an argument is longer than http.value_max"
+                               : most == STRING_SIZE_MAX ? "an argument is longer than 64 MiB"
+                                                         : "an argument is longer than 8 MiB");
     return true;
 }
 

@@ -439,6 +439,30 @@ void node_forward_extend(struct node *node, uint64_t sequencer, struct slice ns,
     }
 }
 
+/* Sends a request again if an owner has declined or returned it. False: the reply stands. */
+static bool forward_goes_elsewhere(struct node *node, struct node_task *task, uint64_t peer,
+                                   const struct message_op_reply *reply)
+{
+    enum status status = status_from_wire(reply->status);
+
+    if (status == STATUS_NOT_OWNER && node_op_is_direct(&task->op)) {
+        task->away.declines += forward_is_declined(reply);
+        node_place_differs(node, peer);
+        forward_restart(node, task);
+    } else if (!forward_is_declined(reply)) {
+        return false;
+    } else if (status == STATUS_NOT_OWNER || status == STATUS_LAYOUT) {
+        task->away.tries--; /* nothing was stored there */
+        node_place_differs(node, peer);
+        node_task_pause(node, task);
+    } else {
+        task->away.tried[task->away.tries - 1] = peer;
+        task->away.declines++;
+        node_task_begin(node, task);
+    }
+    return true;
+}
+
 void node_forward_answered(struct node *node, uint64_t peer, const struct frame *frame,
                            const struct message *message)
 {
@@ -463,26 +487,8 @@ void node_forward_answered(struct node *node, uint64_t peer, const struct frame 
     if (!node_away_answered(node, task, peer, reply, forward_is_declined(reply)))
         return; /* the other may do better */
     ensure(task->away.tries > 0);
-    if (status_from_wire(reply->status) == STATUS_NOT_OWNER && node_op_is_direct(&task->op)) {
-        task->away.declines += forward_is_declined(reply);
-        node_place_differs(node, peer);
-        forward_restart(node, task);
+    if (forward_goes_elsewhere(node, task, peer, reply))
         return;
-    }
-    if (forward_is_declined(reply)) {
-        enum status status = status_from_wire(reply->status);
-
-        task->away.tries--; /* nothing was stored there */
-        if (status == STATUS_NOT_OWNER || status == STATUS_LAYOUT) {
-            node_place_differs(node, peer);
-            node_task_pause(node, task);
-            return;
-        }
-        task->away.tried[task->away.tries++] = peer;
-        task->away.declines++;
-        node_task_begin(node, task);
-        return;
-    }
     if (status_from_wire(reply->status) == STATUS_STALE && task->op.kv.once.stamp > 0) {
         task->away.tries = task->away.declines = 0;
         node_order_name(node, task, reply->revision);

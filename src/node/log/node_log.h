@@ -146,8 +146,9 @@ struct node_outcome node_log_confirmation(struct node *node);
 
 /* A paused request. It keeps its open keys, and no other request of its namespace runs. */
 struct log_hold {
-    struct list task; /* empty if that has ended, for example by a timeout */
-    size_t size;      /* bytes of memory */
+    struct list task;  /* empty if that has ended, for example by a timeout */
+    size_t size;       /* bytes of memory */
+    size_t input_size; /* bytes of the request, which its commit may copy several times */
     /* Continues the request, which may pause again. Without `task`, it only releases its keys. */
     void (*resume)(struct node *node, struct log_hold *hold, struct node_task *task);
 };
@@ -155,6 +156,8 @@ struct log_hold {
  * peer would need too much memory. */
 bool node_log_hold(struct node *node, struct node_log *log, struct log_hold *hold,
                    uint64_t pause_us);
+/* Notifies the entry peers that the log is making progress, so that their requests keep waiting. */
+void node_log_keep_alive(struct node *node, struct node_log *log);
 /* Counts the work of a request (script.h) towards its namespace's share of this loop iteration. */
 void node_log_charge(struct node *node, struct node_log *log, uint64_t work);
 

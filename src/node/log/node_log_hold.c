@@ -6,6 +6,7 @@
 #define ITERATION_WORK 1000000u    /* units (script.h), after which no request begins: 10 ms */
 #define HELD_SIZE_MAX (512u << 20) /* bytes of all paused requests */
 #define ALIVE_US INSTANT_MS(100)
+#define INPUT_COPIES 4u
 #define BYTES_PER_US 32u           /* of a request's memory that even a slow machine commits */
 #define SLOW_ROUND_US INSTANT_S(1) /* after which another owner may do better */
 #define OVERLOAD_US INSTANT_S(1)
@@ -71,14 +72,18 @@ static void hold_notify(struct node *node, const struct message *notice)
  * overloaded peer has long loop iterations. A takeover would only add to the work. */
 void node_log_keep_alive(struct node *node, struct node_log *log)
 {
+    const struct log_hold *hold = log->hold;
     uint64_t excused_us =
-        log->hold ? instant_min(log->hold->size / BYTES_PER_US, EXCUSED_US_MAX) : OVERLOAD_US;
+        hold ? instant_min((hold->size + INPUT_COPIES * hold->input_size) / BYTES_PER_US,
+                           EXCUSED_US_MAX)
+             : OVERLOAD_US;
     struct message notice = {.kind = MESSAGE_OP_REPLY,
                              .op_reply = {.object = log->ns, .revision = excused_us}};
     bool has_just_begun = node->now >= log->alive_at + INSTANT_S(1);
 
-    if (node->now < log->alive_at)
+    if (node->now < log->alive_at && node->now + excused_us < log->excused_until + 2 * ALIVE_US)
         return;
+    log->excused_until = node->now + excused_us;
     log->alive_at = node->now + ALIVE_US;
     if (has_just_begun && (excused_us < ALIVE_US || !log->hold))
         return;
@@ -109,7 +114,6 @@ bool node_log_continue(struct node *node, struct node_log *log)
         return false;
     log->continue_at = INSTANT_NEVER;
     if (log->hold) {
-        node_log_keep_alive(node, log);
         node_log_rows_trim(node, log);
         hold_resume(node, log);
     }

@@ -167,6 +167,7 @@ struct node_log {
     struct log_hold *hold; /* NULL: no request is paused */
     instant continue_at;   /* of that request, or of the waiters */
     instant alive_at;      /* when the next keep-alive goes to the other peers */
+    instant excused_until; /* by the last one */
     uint64_t work;         /* in this loop iteration */
     /* node_log_confirm.c */
     struct {
@@ -335,8 +336,6 @@ bool node_log_is_busy(const struct node_log *log);
 /* Starts the namespace's share of a loop iteration, and continues its paused request. Returns
  * whether its waiters are due. */
 bool node_log_continue(struct node *node, struct node_log *log);
-/* Notifies the entry peers that the log is making progress, so that their requests keep waiting. */
-void node_log_keep_alive(struct node *node, struct node_log *log);
 /* Shows the other peers that this one is alive while a round waits for slow disks. Returns when to
  * call it again. */
 instant node_log_break_silence(struct node *node, const struct node_log *log);

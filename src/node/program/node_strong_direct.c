@@ -14,6 +14,7 @@
 #define CHUNK_POLL_US INSTANT_MS(1)
 #define CHUNK_WAIT_US INSTANT_S(2) /* then the chunk may be lost, and the request is declined */
 #define STORED_SIZE_MIN (1u << 20)
+#define HEAVY_SIZE (4u << 20) /* bytes of a program */
 #define KEYS_MAX (1u << 20)
 #define COMMIT_US                                                                                  \
     INSTANT_MS(250) /* before its deadline, a program is declined instead of paused                \
@@ -255,6 +256,7 @@ static bool direct_pause(struct direct *direct, bool is_waiting)
 
     direct->hold.size = effects_swap_arena(node->fx, &direct->arena) + direct->suspension.size +
                         direct->reply.capacity;
+    direct->hold.input_size = direct->call.steps.size;
     if (node->now + COMMIT_US >= direct->task->deadline || direct->hold.size > PROGRAM_SIZE_MAX ||
         (direct->lacking && node->now >= direct->lacking_since + CHUNK_WAIT_US) ||
         !node_log_hold(node, direct->log, &direct->hold, pause_us)) {
@@ -270,6 +272,7 @@ static bool direct_pause(struct direct *direct, bool is_waiting)
     if (!is_waiting && !node->value_type->wants_used(direct->call.steps))
         node_direct_trim(direct);
     /* Only now, or the messages would stay in the arena of the request. */
+    node_log_keep_alive(node, direct->log);
     if (!list_is_empty(&direct->holders))
         node_chunks_send(node, list_entry(direct->holders.prev, struct node_task, in_load));
     return true;
@@ -292,11 +295,18 @@ static bool direct_is_confirmed(const struct direct *direct)
     return true;
 }
 
+/* Returns whether a request should pause before it begins, which announces a long silence. */
+static bool direct_is_heavy(const struct direct *direct)
+{
+    return !direct->has_paused && direct->call.steps.size > HEAVY_SIZE &&
+           direct->task->op.kv.update == UPDATE_PROGRAM;
+}
+
 static void direct_advance(struct direct *direct)
 {
     struct node *node = direct->node;
     struct node_task *task = direct->task;
-    enum status status = direct_execute(direct);
+    enum status status = direct_is_heavy(direct) ? STATUS_INCOMPLETE : direct_execute(direct);
     bool has_changed = false, wants_pause = direct_wants_pause(direct, status);
     bool is_paused = wants_pause && direct_pause(direct, status == STATUS_COLD), is_confirmed;
 

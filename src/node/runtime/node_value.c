@@ -81,6 +81,7 @@ static void *value_alloc(void *effects, size_t size)
 struct value_call node_value_call(struct node *node, uint64_t wall_ms)
 {
     return (struct value_call){.wall_ms = wall_ms,
+                               .plain_max = node->config.plain_max,
                                .cache = &node->state.io->value_cache,
                                .alloc = value_alloc,
                                .context = node->fx};

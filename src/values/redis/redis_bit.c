@@ -33,18 +33,37 @@ static void bit_put(uint8_t *text, uint64_t offset, bool is_on)
     text[offset / 8] = (uint8_t)(is_on ? text[offset / 8] | mask : text[offset / 8] & ~mask);
 }
 
-/* A value that stays as it is has not changed, for who watches it. */
-static void bit_keep(struct redis_call *call, struct slice text)
+/* Returns up to 64 bits. */
+static uint64_t bit_read(struct redis_call *call, uint64_t offset, uint32_t width)
 {
-    if (!slice_equal(text, call->value->body))
-        redis_put(call, REDIS_STRING, text);
+    struct slice text = redis_text_read(call, offset / 8, (offset % 8 + width + 7) / 8);
+    uint64_t bits = 0;
+
+    for (uint32_t i = 0; i < width; i++)
+        bits = bits << 1 | bit_at(text, offset % 8 + i);
+    return bits;
+}
+
+/* Writes the lowest bits of a number. A value that stays as it is does not count as changed. False:
+ * an error is replied. */
+static bool bit_write(struct redis_call *call, uint64_t offset, uint32_t width, uint64_t bits)
+{
+    size_t size = (offset % 8 + width + 7) / 8;
+    struct slice old = redis_text_read(call, offset / 8, size);
+    uint8_t bytes[sizeof bits + 1] = {};
+
+    if (old.size > 0)
+        memcpy(bytes, old.data, old.size);
+    for (uint32_t i = 0; i < width; i++)
+        bit_put(bytes, offset % 8 + i, bits >> (width - 1 - i) & 1);
+    return slice_equal(old, slice_of(bytes, size)) ||
+           redis_text_write(call, offset / 8, slice_of(bytes, size));
 }
 
 void redis_cmd_setbit(struct redis_call *call)
 {
-    struct slice text;
     int64_t offset, bit;
-    uint8_t *room;
+    uint64_t before;
 
     if (!bit_offset(call, 2, 0, &offset))
         return;
@@ -52,12 +71,11 @@ void redis_cmd_setbit(struct redis_call *call)
         reply_error(call, NO_BIT);
         return;
     }
-    room = redis_own_text(call, (uint64_t)offset / 8 + 1, &text);
-    if (!room)
+    if (!redis_is(call, REDIS_STRING))
         return;
-    reply_number(call, bit_at(text, (uint64_t)offset));
-    bit_put(room, (uint64_t)offset, bit != 0);
-    bit_keep(call, text);
+    before = bit_read(call, (uint64_t)offset, 1);
+    if (bit_write(call, (uint64_t)offset, 1, (uint64_t)bit))
+        reply_number(call, (int64_t)before);
 }
 
 void redis_cmd_getbit(struct redis_call *call)
@@ -65,7 +83,7 @@ void redis_cmd_getbit(struct redis_call *call)
     int64_t offset;
 
     if (bit_offset(call, 2, 0, &offset) && redis_is(call, REDIS_STRING))
-        reply_number(call, bit_at(call->value->body, (uint64_t)offset));
+        reply_number(call, (int64_t)bit_read(call, (uint64_t)offset, 1));
 }
 
 /* --- parts of it */
@@ -76,10 +94,19 @@ struct bit_part {
     bool has_end;
 };
 
+/* Returns the bytes of a part, which then counts from their start, and sets the bits before it. */
+static struct slice bit_bytes(struct redis_call *call, struct bit_part *part, int64_t *skipped)
+{
+    *skipped = part->from / 8 * 8;
+    part->from -= *skipped;
+    part->to -= *skipped;
+    return redis_text_read(call, (size_t)*skipped / 8, (size_t)(part->to + 7) / 8);
+}
+
 /* Reads [start [end [BYTE|BIT]]] from argument `at` on; false: an error is replied. */
 static bool bit_read_part(struct redis_call *call, uint32_t at, struct bit_part *part)
 {
-    int64_t size = (int64_t)call->value->body.size, from = 0, to = -1, unit = 8;
+    int64_t size = (int64_t)redis_text_size(call), from = 0, to = -1, unit = 8;
 
     *part = (struct bit_part){.has_end = call->count > at + 1};
     if (call->count > at + 3)
@@ -118,12 +145,13 @@ static int bit_sum(unsigned byte)
 
 void redis_cmd_bitcount(struct redis_call *call)
 {
-    struct slice text = call->value->body;
+    int64_t count = 0, skipped;
     struct bit_part part;
-    int64_t count = 0;
+    struct slice text;
 
     if (!bit_read_part(call, 2, &part) || !redis_is(call, REDIS_STRING))
         return;
+    text = bit_bytes(call, &part, &skipped);
     while (part.from < part.to)
         if (part.from % 8 == 0 && part.to - part.from >= 8) {
             count += bit_sum(text.data[part.from / 8]);
@@ -136,10 +164,10 @@ void redis_cmd_bitcount(struct redis_call *call)
 
 void redis_cmd_bitpos(struct redis_call *call)
 {
-    struct slice text = call->value->body;
-    uint8_t without;
+    int64_t bit, skipped;
     struct bit_part part;
-    int64_t bit;
+    struct slice text;
+    uint8_t without;
 
     if (!redis_arg_integer(call, 2, &bit))
         return;
@@ -153,18 +181,19 @@ void redis_cmd_bitpos(struct redis_call *call)
         reply_number(call, bit ? -1 : 0);
         return;
     }
+    text = bit_bytes(call, &part, &skipped);
     without = bit ? 0 : 255; /* a byte that has none */
     while (part.from < part.to)
         if (part.from % 8 == 0 && part.to - part.from >= 8 && text.data[part.from / 8] == without) {
             part.from += 8;
         } else if (bit_at(text, (uint64_t)part.from) == (bit == 1)) {
-            reply_number(call, part.from);
+            reply_number(call, skipped + part.from);
             return;
         } else {
             part.from++;
         }
     /* Without an end the text is followed by zeros. */
-    reply_number(call, bit == 0 && !part.has_end && part.to > 0 ? part.to : -1);
+    reply_number(call, bit == 0 && !part.has_end && part.to > 0 ? skipped + part.to : -1);
 }
 
 /* --- BITFIELD: numbers of a few bits */
@@ -238,15 +267,6 @@ static int64_t bit_cut(uint64_t bits, const struct bit_step *step)
     return step->is_signed ? (int64_t)(bits << rest) >> rest : (int64_t)(bits << rest >> rest);
 }
 
-static int64_t bit_number(struct slice text, const struct bit_step *step)
-{
-    uint64_t bits = 0;
-
-    for (uint32_t i = 0; i < step->width; i++)
-        bits = bits << 1 | bit_at(text, step->offset + i);
-    return bit_cut(bits, step);
-}
-
 /* What a step makes of a number; false: it has no room, and none is made. */
 static bool bit_make(const struct bit_step *step, int64_t before, int64_t *number)
 {
@@ -268,18 +288,16 @@ static bool bit_make(const struct bit_step *step, int64_t before, int64_t *numbe
     return step->over != OVER_FAIL;
 }
 
-static void bit_run_step(struct redis_call *call, const struct bit_step *step, struct slice text,
-                         uint8_t *room)
+static void bit_run_step(struct redis_call *call, const struct bit_step *step)
 {
-    int64_t before = bit_number(text, step), after;
+    int64_t before = bit_cut(bit_read(call, step->offset, step->width), step), after;
 
     if (step->does == DOES_GET) {
         reply_number(call, before);
     } else if (!bit_make(step, before, &after)) {
         reply_null(call);
     } else {
-        for (uint32_t i = 0; i < step->width; i++)
-            bit_put(room, step->offset + i, (uint64_t)after >> (step->width - 1 - i) & 1);
+        (void)bit_write(call, step->offset, step->width, (uint64_t)after); /* it has the size */
         reply_number(call, step->does == DOES_SET ? before : after);
     }
 }
@@ -287,10 +305,8 @@ static void bit_run_step(struct redis_call *call, const struct bit_step *step, s
 void redis_cmd_bitfield(struct redis_call *call)
 {
     bool only_reads = redis_word(call->args[0], "bitfield_ro"), writes = false;
-    struct slice text = call->value->body;
     uint64_t size = 0, count = 0, end;
     struct bit_step step = {0};
-    uint8_t *room = NULL;
 
     for (uint32_t at = 2, taken; at < call->count; at += taken) {
         taken = bit_read_step(call, at, &step);
@@ -309,18 +325,13 @@ void redis_cmd_bitfield(struct redis_call *call)
     }
     if (!redis_is(call, REDIS_STRING))
         return;
-    if (writes) {
-        room = redis_own_text(call, size, &text);
-        if (!room)
-            return;
-    }
+    if (size > redis_text_size(call) && !redis_text_write(call, size, SLICE_NONE))
+        return;
     reply_list(call, count);
     step = (struct bit_step){0};
     for (uint32_t at = 2; at < call->count;) {
         at += bit_read_step(call, at, &step);
         if (step.width > 0)
-            bit_run_step(call, &step, text, room);
+            bit_run_step(call, &step);
     }
-    if (writes)
-        bit_keep(call, text);
 }

@@ -259,7 +259,7 @@ static bool change_replay(struct value_open *open, struct reader *in, struct red
         return change_replay_splice(open, head, in, position);
     number = read_varint(in);
     if (head == CHANGE_RESET)
-        return number > REDIS_NONE && number < REDIS_STRING &&
+        return redis_has_parts(number) &&
                redis_open_decode(open, (enum redis_type)number, read_slice(in, read_varint(in)),
                                  &open->parts);
     if (head != CHANGE_EXPIRY || open->parts.count == 0 || open->parts.type != REDIS_HASH)

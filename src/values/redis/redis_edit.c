@@ -67,7 +67,8 @@ static void edit_get(struct edit_work *work, const struct edit_step *step)
 
 static void edit_set(struct edit_work *work, const struct edit_step *step)
 {
-    (void)edit_is_string(work);
+    if (work->value.type != REDIS_LONG_STRING)
+        (void)edit_is_string(work);
     work->value.was_absent |= work->value.type == REDIS_NONE;
     redis_drop(&work->call);
     redis_put(&work->call, REDIS_STRING, step->text);
@@ -132,7 +133,8 @@ static uint64_t edit_measure(struct redis_call *call)
     call->value->visits = 0;
     redis_call_make(call);
     if (redis_word(name, "bitcount") || redis_word(name, "bitpos"))
-        return call->value->body.size / 16;
+        return call->value->type == REDIS_LONG_STRING ? 8 * call->value->visits
+                                                      : call->value->body.size / 16;
     return redis_word(name, "pfcount") ? HLL_WORK : 30 + call->value->visits;
 }
 

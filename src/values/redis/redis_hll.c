@@ -137,7 +137,8 @@ static struct hll *hll_open(struct redis_call *call)
 
     if (!redis_is(call, REDIS_STRING))
         return NULL;
-    if ((call->value->type == REDIS_NONE || call->value->body.size > 0) &&
+    if ((call->value->type == REDIS_NONE ||
+         (call->value->type == REDIS_STRING && call->value->body.size > 0)) &&
         hll_read(hll, call->value->body))
         return hll;
     reply_error(call, hll_error(call->value->body));

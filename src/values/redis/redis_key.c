@@ -21,10 +21,10 @@ void redis_cmd_exists(struct redis_call *call)
     reply_number(call, key_is(call));
 }
 
-static const char *const NAMES[REDIS_TYPES] = {[REDIS_NONE] = "none",    [REDIS_LIST] = "list",
-                                               [REDIS_SET] = "set",      [REDIS_HASH] = "hash",
-                                               [REDIS_ZSET] = "zset",    [REDIS_STREAM] = "stream",
-                                               [REDIS_STRING] = "string"};
+static const char *const NAMES[REDIS_TYPES] = {
+    [REDIS_NONE] = "none",     [REDIS_LIST] = "list",         [REDIS_SET] = "set",
+    [REDIS_HASH] = "hash",     [REDIS_ZSET] = "zset",         [REDIS_STREAM] = "stream",
+    [REDIS_STRING] = "string", [REDIS_LONG_STRING] = "string"};
 
 void redis_cmd_type(struct redis_call *call)
 {
@@ -176,7 +176,11 @@ void redis_tell_dump(struct redis_call *call, const struct redis_value *value)
 
 void redis_cmd_dump(struct redis_call *call)
 {
-    redis_tell_dump(call, call->value);
+    struct redis_value plain = {.type = REDIS_STRING};
+
+    if (call->value->type == REDIS_LONG_STRING && redis_text_size(call) <= VALUE_SIZE_MAX)
+        plain.body = redis_text_read(call, 0, SIZE_MAX); /* only if redis_edit.plain_max is set */
+    redis_tell_dump(call, plain.body.size > 0 ? &plain : call->value);
 }
 
 /* REPLACE, ABSTTL, IDLETIME n, FREQ n. False: an error is replied. */
@@ -297,6 +301,8 @@ static const char *key_encoding(struct redis_call *call)
         if (redis_integer(call->value->body, &number))
             return "int";
         return call->value->body.size <= 44 ? "embstr" : "raw";
+    case REDIS_LONG_STRING:
+        return "raw";
     case REDIS_LIST:
         return "quicklist";
     case REDIS_SET:

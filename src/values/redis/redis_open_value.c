@@ -133,7 +133,7 @@ void redis_open_attach(struct redis_value *value, struct value_open **open)
     struct redis_parts parts;
 
     value->open = open;
-    if (value->type == REDIS_NONE || value->type >= REDIS_STRING)
+    if (!redis_has_parts(value->type))
         return;
     if (redis_open_of(open)->parts.count == 0) {
         if (!redis_open_decode(*open, value->type, value->body, &parts))

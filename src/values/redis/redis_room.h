@@ -12,11 +12,17 @@ enum redis_type {
     REDIS_HASH = 3,
     REDIS_ZSET = 4,
     REDIS_STREAM = 5,
-    REDIS_STRING = 6, /* a CRDT_VALUE, not a CRDT_REDIS */
-    REDIS_TYPES = 7,
+    REDIS_STRING = 6,      /* a CRDT_VALUE, not a CRDT_REDIS */
+    REDIS_LONG_STRING = 8, /* redis_long_string.c */
+    REDIS_TYPES = 9,
 };
 /* The first byte of a hash with expiring fields. It is a REDIS_HASH in every other respect. */
 #define REDIS_EXPIRING_HASH 7u
+/* Returns whether the values of a type consist of sequences. */
+static inline bool redis_has_parts(uint64_t type)
+{
+    return (type > REDIS_NONE && type < REDIS_STRING) || type == REDIS_LONG_STRING;
+}
 /* Returns the type of a CRDT_REDIS value, or REDIS_NONE if this version does not know it. */
 enum redis_type redis_type_of(struct slice body);
 
@@ -28,6 +34,7 @@ struct redis_call {
     uint32_t count;
     bool is_resp3;
     struct buffer *reply;
+    uint8_t *text;                  /* the copy of a string that the command has made, or NULL */
     bool is_too_long;               /* the reply, by now */
     uint64_t changes;               /* commands that write, in these steps: each draws other lots */
     const enum key_event *reported; /* in place of the command's own event; NULL: none */
@@ -71,10 +78,14 @@ void redis_until(struct redis_call *call, uint64_t wall_ms);
 /* redis_is tells whether the value is of a type, or there is none; false: WRONGTYPE is replied. */
 bool redis_is(struct redis_call *call, enum redis_type type);
 
-/* --- redis_string.c */
-/* redis_own_text is the text with room for `size` bytes, which may be changed; NULL: an error is
- * replied. */
-uint8_t *redis_own_text(struct redis_call *call, uint64_t size, struct slice *text);
+/* --- redis_long_string.c. The value must be a string of either kind, or absent. */
+size_t redis_text_size(struct redis_call *call);
+/* Returns those of the bytes that exist. They are valid until the next write. */
+struct slice redis_text_read(struct redis_call *call, size_t from, size_t size);
+/* Fills any gap before `from` with zeros. False: an error is replied. */
+bool redis_text_write(struct redis_call *call, uint64_t from, struct slice bytes);
+/* Turns a plain string that is too large for a row into a long one. Other values stay. */
+void redis_text_split(struct redis_call *call);
 
 /* --- redis_page.c: the chunks that hold the blocks of large sequences */
 struct redis_page {

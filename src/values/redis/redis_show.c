@@ -12,6 +12,7 @@ bool redis_show(struct slice body, const struct redis_edit *edit, struct buffer 
         [REDIS_HASH] = {{"hgetall", ""}},
         [REDIS_ZSET] = {{"zrange", "", "0", "-1", "withscores"}},
         [REDIS_STREAM] = {{"xrange", "", "-", "+"}},
+        [REDIS_LONG_STRING] = {{"get", ""}},
     };
     struct redis_value value = {.type = redis_type_of(body), .body = body};
     struct redis_call call = {.edit = edit, .value = &value, .is_resp3 = true, .reply = reply};

@@ -1,21 +1,23 @@
 /* redis_string.c: commands about a string. */
 #include "redis_room.h"
 
-#define TOO_LONG "ERR string exceeds maximum allowed size (8 MiB)"
-
-/* The text, empty where nothing is; false: WRONGTYPE is replied. */
-static bool string_text(struct redis_call *call, struct slice *text)
+/* Gets a string that should be a number. False: WRONGTYPE is replied. */
+static bool string_number(struct redis_call *call, struct slice *text)
 {
-    *text = call->value->body;
-    return redis_is(call, REDIS_STRING);
+    if (!redis_is(call, REDIS_STRING))
+        return false;
+    *text = call->value->type == REDIS_LONG_STRING ? slice_text("?") : call->value->body;
+    return true;
 }
 
 static void string_tell(struct redis_call *call)
 {
-    if (call->value->type == REDIS_STRING)
-        reply_bulk(call, call->value->body);
-    else
+    if (call->value->type == REDIS_NONE)
         reply_null(call);
+    else if (redis_text_size(call) > call->reply->max) /* there is no need to read it */
+        call->is_too_long = true;
+    else
+        reply_bulk(call, redis_text_read(call, 0, SIZE_MAX));
 }
 
 void redis_cmd_get(struct redis_call *call)
@@ -26,34 +28,39 @@ void redis_cmd_get(struct redis_call *call)
 
 void redis_cmd_strlen(struct redis_call *call)
 {
-    struct slice text;
+    if (redis_is(call, REDIS_STRING))
+        reply_number(call, (int64_t)redis_text_size(call));
+}
 
-    if (string_text(call, &text))
-        reply_number(call, (int64_t)text.size);
+/* Returns the length of a range of GETRANGE, and makes `from` its offset. */
+static size_t string_range(int64_t size, int64_t *from, int64_t to)
+{
+    if (*from < 0 && to < 0 && *from > to)
+        return 0;
+    *from = *from < 0 ? *from + size : *from;
+    to = to < 0 ? to + size : to;
+    *from = *from < 0 ? 0 : *from;
+    to = to < 0 ? 0 : to >= size ? size - 1 : to;
+    return size > 0 && *from <= to ? (size_t)(to - *from) + 1 : 0;
 }
 
 struct slice redis_substring(struct slice text, int64_t from, int64_t to)
 {
-    int64_t size = (int64_t)text.size;
+    size_t size = string_range((int64_t)text.size, &from, to);
 
-    if (from < 0 && to < 0 && from > to)
-        return SLICE_NONE;
-    from = from < 0 ? from + size : from;
-    to = to < 0 ? to + size : to;
-    from = from < 0 ? 0 : from;
-    to = to < 0 ? 0 : to >= size ? size - 1 : to;
-    return size > 0 && from <= to ? slice_of(text.data + from, (size_t)(to - from) + 1)
-                                  : SLICE_NONE;
+    return size > 0 ? slice_of(text.data + from, size) : SLICE_NONE;
 }
 
 void redis_cmd_getrange(struct redis_call *call)
 {
-    struct slice text;
     int64_t from, to;
+    size_t size;
 
-    if (redis_arg_integer(call, 2, &from) && redis_arg_integer(call, 3, &to) &&
-        string_text(call, &text))
-        reply_bulk(call, redis_substring(text, from, to));
+    if (!redis_arg_integer(call, 2, &from) || !redis_arg_integer(call, 3, &to) ||
+        !redis_is(call, REDIS_STRING))
+        return;
+    size = string_range((int64_t)redis_text_size(call), &from, to);
+    reply_bulk(call, redis_text_read(call, (size_t)from, size));
 }
 
 /* --- SET */
@@ -96,9 +103,11 @@ static bool string_set_options(struct redis_call *call, struct set_options *opti
     return (kinds & (kinds - 1)) == 0 || reply_refuse(call, REPLY_SYNTAX);
 }
 
-static bool string_equals(const struct redis_call *call, struct slice text)
+static bool string_equals(struct redis_call *call, struct slice text)
 {
-    return call->value->type == REDIS_STRING && slice_equal(call->value->body, text);
+    return (call->value->type == REDIS_STRING || call->value->type == REDIS_LONG_STRING) &&
+           redis_text_size(call) == text.size &&
+           slice_equal(redis_text_read(call, 0, text.size), text);
 }
 
 void redis_cmd_set(struct redis_call *call)
@@ -207,62 +216,25 @@ void redis_cmd_getex(struct redis_call *call)
 
 /* --- parts */
 
-uint8_t *redis_own_text(struct redis_call *call, uint64_t size, struct slice *text)
-{
-    uint8_t *room;
-
-    if (!string_text(call, text))
-        return NULL;
-    if (size > VALUE_SIZE_MAX) {
-        reply_error(call, TOO_LONG);
-        return NULL;
-    }
-    size = size > text->size ? size : text->size;
-    room = redis_room(call, size + 1);
-    if (text->size > 0)
-        memcpy(room, text->data, text->size);
-    memset(room + text->size, 0, size - text->size);
-    text->data = room;
-    text->size = size;
-    return room;
-}
-
 void redis_cmd_append(struct redis_call *call)
 {
-    size_t size = call->value->body.size;
-    struct slice text;
-    uint8_t *room = redis_own_text(call, size + call->args[2].size, &text);
-
-    if (!room)
-        return;
-    if (call->args[2].size > 0)
-        memcpy(room + size, call->args[2].data, call->args[2].size);
-    redis_put(call, REDIS_STRING, text);
-    reply_number(call, (int64_t)text.size);
+    if (redis_is(call, REDIS_STRING) &&
+        redis_text_write(call, redis_text_size(call), call->args[2]))
+        redis_cmd_strlen(call);
 }
 
 void redis_cmd_setrange(struct redis_call *call)
 {
-    struct slice text, part = call->args[3];
+    struct slice part = call->args[3];
     int64_t from;
-    uint8_t *room;
 
     if (!redis_arg_integer(call, 2, &from))
         return;
-    if (from < 0) {
+    if (from < 0)
         reply_error(call, "ERR offset is out of range");
-        return;
-    }
-    if (part.size == 0) {
+    else if (redis_is(call, REDIS_STRING) &&
+             (part.size == 0 || redis_text_write(call, (uint64_t)from, part)))
         redis_cmd_strlen(call);
-        return;
-    }
-    room = redis_own_text(call, (uint64_t)from + part.size, &text);
-    if (!room)
-        return;
-    memcpy(room + from, part.data, part.size);
-    redis_put(call, REDIS_STRING, text);
-    reply_number(call, (int64_t)text.size);
 }
 
 /* --- numbers */
@@ -272,7 +244,7 @@ static void string_count(struct redis_call *call, int64_t number)
     struct slice text;
     int64_t sum = 0;
 
-    if (!string_text(call, &text))
+    if (!string_number(call, &text))
         return;
     if (call->value->type != REDIS_NONE && !redis_integer(text, &sum)) {
         reply_error(call, REPLY_NO_INTEGER);
@@ -321,7 +293,7 @@ void redis_cmd_incrbyfloat(struct redis_call *call)
     struct slice text, sum;
     const char *why;
 
-    if (!string_text(call, &text))
+    if (!string_number(call, &text))
         return;
     why = call->value->type != REDIS_NONE && text.size == 0
               ? REPLY_NO_FLOAT

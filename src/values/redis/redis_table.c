@@ -142,6 +142,7 @@ void redis_call_make(struct redis_call *call)
     bool writes = table_writes(command);
 
     call->changes += writes;
+    call->text = NULL;
     hash_expire(call, writes);
     call->value->was_absent |= call->value->type == REDIS_NONE;
     if (!command || !command->run)
@@ -153,4 +154,6 @@ void redis_call_make(struct redis_call *call)
         redis_event_run(call, command->name, command->run);
     else
         command->run(call);
+    if (writes && call->value->is_changed)
+        redis_text_split(call);
 }

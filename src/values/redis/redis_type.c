@@ -9,6 +9,7 @@ static struct redis_edit type_edit(const struct value_call *call)
                                .wall_ms = call->wall_ms,
                                .default_expiry = call->default_expiry,
                                .seed = call->seed,
+                               .plain_max = call->plain_max,
                                .events = call->events,
                                .was_absent = call->was_absent,
                                .expired_fields = call->expired_parts,

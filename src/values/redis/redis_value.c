@@ -82,13 +82,18 @@ void redis_until(struct redis_call *call, uint64_t wall_ms)
 
 bool redis_is(struct redis_call *call, enum redis_type type)
 {
+    struct redis_parts parts;
+
     if (call->value->type == REDIS_NONE || call->value->type == type)
         return true;
+    if (type == REDIS_STRING && call->value->type == REDIS_LONG_STRING)
+        return redis_open(call, REDIS_LONG_STRING, &parts);
     return reply_refuse(call, REPLY_WRONG_TYPE);
 }
 
-static const uint8_t VALUE_SEQS[REDIS_TYPES] = {
-    [REDIS_LIST] = 1, [REDIS_SET] = 1, [REDIS_HASH] = 1, [REDIS_ZSET] = 2, [REDIS_STREAM] = 4};
+static const uint8_t VALUE_SEQS[REDIS_TYPES] = {[REDIS_LIST] = 1,   [REDIS_SET] = 1,
+                                                [REDIS_HASH] = 1,   [REDIS_ZSET] = 2,
+                                                [REDIS_STREAM] = 4, [REDIS_LONG_STRING] = 1};
 
 bool redis_is_summary(struct slice body)
 {
@@ -116,7 +121,7 @@ enum redis_type redis_type_of(struct slice body)
     uint8_t type = body.size > 0 ? body.data[redis_is_summary(body) ? SUMMARY_TYPE_AT : 0] : 0;
 
     return type == REDIS_EXPIRING_HASH ? REDIS_HASH
-           : type < REDIS_STRING       ? (enum redis_type)type
+           : redis_has_parts(type)     ? (enum redis_type)type
                                        : REDIS_NONE;
 }
 
@@ -211,7 +216,8 @@ bool redis_is_sound(const struct redis_call *call, enum redis_type type, struct 
 
     if (type == REDIS_STRING)
         return true;
-    if (body.size == 0 || redis_has_chunks(body) || !value_read(&unmetered, type, body, &parts))
+    if (type > REDIS_STRING || body.size == 0 || redis_has_chunks(body) ||
+        !value_read(&unmetered, type, body, &parts))
         return false;
     for (uint32_t i = 0; i < parts.count; i++)
         if (!redis_seq_is_sound(&parts.seqs[i]) ||

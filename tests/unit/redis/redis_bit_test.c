@@ -15,7 +15,7 @@ TEST(test_one_bit)
     SAYS("SETBIT b 1 2", "-ERR bit is not an integer or out of range");
     SAYS("GETBIT b -1", "-ERR bit offset is not an integer or out of range");
     SAYS("SETBIT b 4294967296 1", "-ERR bit offset is not an integer or out of range");
-    SAYS("SETBIT b 4294967295 1", "-ERR string exceeds maximum allowed size (8 MiB)");
+    SAYS("SETBIT b 4294967295 1", "-ERR string exceeds maximum allowed size (64 MiB)");
 }
 
 TEST(test_counting)

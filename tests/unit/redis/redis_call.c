@@ -27,9 +27,9 @@ static struct {
     bool is_far;
 } pages[PAGES_MAX];
 static uint64_t page_count;
-size_t call_written, call_roomed;
+size_t call_written, call_roomed, call_reply_size;
 uint64_t call_now = CALL_NOW;
-uint32_t call_fetched, call_looked;
+uint32_t call_fetched, call_looked, call_plain_max;
 
 static bool page_read(void *context, const uint8_t name[CHUNK_NAME_SIZE], struct slice *bytes)
 {
@@ -89,6 +89,7 @@ void call_new(void)
     value = NULL;
     call_pages(0);
     call_now = CALL_NOW;
+    call_plain_max = 0;
     seed = 0;
     is_resp3 = false;
 }
@@ -136,7 +137,7 @@ static void call_read(const struct buffer *answers)
         }
     }
     assert_true(reader_is_done(&in) && size > 0);
-    reply[size - 1] = 0;
+    reply[call_reply_size = size - 1] = 0;
 }
 
 /* --- the same steps on an open value */
@@ -218,6 +219,7 @@ const char *call_exec(void)
     struct dot dot = {CRDT_SHOWN_ACTOR, 10 + ++turn};
     struct redis_edit edit = {.steps = slice_of(steps.data, steps.size),
                               .chunks = &beside,
+                              .plain_max = call_plain_max,
                               .wall_ms = call_now,
                               .seed = seed,
                               .alloc = call_room};

@@ -15,10 +15,12 @@ void call_protocol(int version);
 /* call_pages says when pieces of the value become pages (redis.h); before that all do at once.
  * Half of them have to be asked for first. */
 void call_pages(uint32_t inline_max);
-extern size_t call_written;   /* bytes of pages since then */
-extern size_t call_roomed;    /* bytes of room that commands have asked for */
-extern uint32_t call_fetched; /* pages that had to be asked for */
-extern uint32_t call_looked;  /* times that somebody asked for one */
+extern uint32_t call_plain_max; /* as in struct redis_edit; call_new resets it */
+extern size_t call_written;     /* bytes of pages since then */
+extern size_t call_reply_size;  /* of the last reply, which may contain zeros */
+extern size_t call_roomed;      /* bytes of room that commands have asked for */
+extern uint32_t call_fetched;   /* pages that had to be asked for */
+extern uint32_t call_looked;    /* times that somebody asked for one */
 /* call makes a command, words with a space between them ('' is an empty one), and returns its reply
  * with a space for each end of a line: "*2 $1 a $1 b". It is good until the next call. */
 const char *call(const char *line);

@@ -80,7 +80,7 @@ TEST(test_parts)
         {"getrange k 9 100", "$1 s"},
         {"getrange k 5 0", "$0 "},
         {"strlen k", ":10"},
-        {"setrange k 9223372036854775807 x", "-ERR string exceeds maximum allowed size (8 MiB)"},
+        {"setrange k 9223372036854775807 x", "-ERR string exceeds maximum allowed size (64 MiB)"},
         {"setrange k -1 x", "-ERR offset is out of range"},
         {"del k", ":1"},
         {"setrange k 9 ''", ":0"},

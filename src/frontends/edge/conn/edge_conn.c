@@ -24,7 +24,7 @@ struct edge_conn *edge_conn_new(struct edge *edge, enum edge_listener_id id, boo
     conn->is_loopback = is_loopback;
     conn->is_fresh = true;
     conn->now = conn->since = conn->stall_since = now;
-    buffer_init(&conn->input, EDGE_HEAD_MAX + RESTORE_BODY_MAX + EDGE_INPUT_SLACK * 2);
+    buffer_init(&conn->input, EDGE_HEAD_MAX + RESP_LONG_COMMAND_MAX + EDGE_INPUT_SLACK * 2);
     buffer_init(&conn->output, EDGE_OUTPUT_MAX);
     if (protocol->open && !protocol->open(conn)) {
         free(conn);

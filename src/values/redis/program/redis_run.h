@@ -77,7 +77,8 @@ struct redis_run {
     struct reader unit;         /* the records of the current one that have not finished */
     struct run_progress progress, before_unit;
     bool is_block, has_begun;
-    bool will_wait; /* a blocking pop has taken nothing so far, and may wait */
+    bool is_composing; /* the current step is a part of a command */
+    bool will_wait;    /* a blocking pop has taken nothing so far, and may wait */
     struct run_script script;
     struct compose_job *job; /* owned; of the current command, or NULL (redis_job.h) */
     uint64_t steps;          /* so far; each gets another random seed */

@@ -57,8 +57,8 @@ bool run_apply(struct redis_run *run, struct slice name, struct slice steps,
     struct reader in;
 
     run->answers.size = 0;
-    if (run->script.lua || !run->keys->is_direct) /* the answer need not fit into a message */
-        run->answers.max = EDGE_REPLY_MAX;
+    if (run->script.lua || run->is_composing || !run->keys->is_direct)
+        run->answers.max = EDGE_REPLY_MAX; /* the answer need not fit into a message */
     status = run->keys->apply(run->keys->context, name, steps, &run->answers);
     if (status == STATUS_TOO_LARGE && run->keys->is_direct)
         return run_stop(run, PROGRAM_DECLINED, 0);
@@ -72,6 +72,15 @@ bool run_apply(struct redis_run *run, struct slice name, struct slice steps,
     *answer = reader_left(&in) > 0 ? edit_take_answer(&in) : (struct edit_answer){0};
     run->progress.writes += status == STATUS_OK;
     return true;
+}
+
+/* Returns whether a command only has strings, and none that is too long. */
+static bool key_takes_long(const struct run_call *call)
+{
+    for (uint32_t i = 0; i < call->count; i++)
+        if (call->args[i].size > STRING_SIZE_MAX)
+            return false;
+    return call->command->flags & CMD_LONG || call->command->run == redis_cmd_bitjoined;
 }
 
 /* Encodes the steps of a command on one key. They live as long as the value, which may point into
@@ -88,7 +97,7 @@ static struct slice key_encode(struct redis_run *run, const struct run_call *cal
 
     for (uint32_t i = 0; i < call->count; i++)
         step.text.size += REDIS_ARG_SIZE + call->args[i].size;
-    if (head + step.text.size > STEP_SIZE_MAX)
+    if (head + step.text.size > STEP_SIZE_MAX && !key_takes_long(call))
         return SLICE_NONE;
     bytes = run->call->alloc(run->call->context, head + step.text.size);
     step.text.data = bytes + head;
@@ -175,6 +184,7 @@ bool run_on_key(struct redis_run *run, const struct run_call *call, unsigned at,
     run->progress.deletes += (call->command->flags & CMD_DELETES) != 0;
     *reply = slice_text("-WRONGTYPE Operation against a key holding the wrong kind of value: a "
                         "large file, table or CRDT\r\n");
+    run->is_composing = call->whole != NULL;
     /* The front end can run other commands on a type that Redis does not have. */
     if (!run_apply(run, name, steps, &answer))
         return run->status == STATUS_TYPE && (run->script.lua || call->whole) &&
