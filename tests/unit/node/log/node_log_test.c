@@ -392,7 +392,7 @@ TEST(test_a_scan_of_another_namespace_skips_the_partitions_of_logs)
     net_delete(log.net);
 }
 
-/* The first owner was away when the lock was taken, so the members ignore it. */
+/* The first owner was down when the lock was taken, so the members ignore it. */
 TEST(test_an_owner_that_a_lock_excludes_passes_its_requests_on)
 {
     struct log_net log = log_net(3);
