@@ -26,7 +26,7 @@ TEST(test_scan_finds_one_of_redis_types)
         assert_true(redis_ask(&owner->client, finds[i][0]));
         assert_int_equal(owner->client.op.kind, OP_LIST);
         is_open = redis_reply(&owner->client, &page);
-        assert_int_equal(is_open, i < 4);
+        assert_int_equal(is_open, i < 5);
         while (is_open)
             is_open = owner_answer(owner);
         redis_hears(&owner->client, finds[i][1]);
@@ -41,6 +41,7 @@ TEST(test_owners_are_asked_only_where_they_can_tell)
 
     assert_true(resp_kind_is_vague(slice_text("ZSET"), &list));
     assert_false(resp_kind_is_vague(slice_text("zset"), &text));
-    assert_false(resp_kind_is_vague(slice_text("string"), &list));
+    assert_true(resp_kind_is_vague(slice_text("string"), &list)); /* it may be a long string */
+    assert_false(resp_kind_is_vague(slice_text("counter"), &list));
     assert_false(resp_kind_is_vague(SLICE_NONE, &list));
 }
