@@ -80,16 +80,35 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
     return true;
 }
 
+/* Refuses the request of a peer that a namespace lock fences. Without a reply, it would last until
+ * its timeout, and delay the next lock. A forwarded operation fails over without one. */
+static void message_refuse(struct node *node, uint64_t peer, uint64_t request,
+                           const struct message *message)
+{
+    struct message no;
+
+    if (message->kind == MESSAGE_GET_OBJ || message->kind == MESSAGE_PREPARE)
+        no = (struct message){.kind = MESSAGE_OBJ, .obj.status = STATUS_NOT_READY};
+    else if (message->kind == MESSAGE_PUT_OBJ && request != 0)
+        no = (struct message){.kind = MESSAGE_PUT_ACK, .put_ack.status = STATUS_NOT_READY};
+    else if (message->kind == MESSAGE_LIST)
+        no = (struct message){.kind = MESSAGE_ROWS, .rows.status = STATUS_NOT_READY};
+    else if (message->kind == MESSAGE_SCAN)
+        no = (struct message){.kind = MESSAGE_SCANNED, .scanned.status = STATUS_NOT_READY};
+    else if (message->kind == MESSAGE_SQL_MAP)
+        no = (struct message){.kind = MESSAGE_SQL_MAPPED, .sql_mapped.status = STATUS_NOT_READY};
+    else
+        return;
+    node_send_reply(node, peer, request, &no);
+}
+
 /* Records what traces, request rates and restores need to know of a message. False: it is ignored,
  * because a namespace lock fences its sender. */
 static bool message_came(struct node *node, uint64_t peer, const struct frame *frame,
                          const struct message *message)
 {
     if (node_nslock_fences(node, peer, message)) {
-        /* Otherwise the proposer would take the silence for a slow network, and wait longer. */
-        if (message->kind == MESSAGE_PREPARE)
-            node_send_reply(node, peer, frame->request,
-                            &(struct message){.kind = MESSAGE_OBJ, .obj.status = STATUS_NOT_READY});
+        message_refuse(node, peer, frame->request, message);
         return false;
     }
     if (message->kind == MESSAGE_ENTRY && frame->request != 0 &&

@@ -26,7 +26,7 @@ bool node_nslock_blocks_scan(struct node *node, struct slice ns);
 /* Delays a client's request that a lock blocks, or refuses one whose own lock is lost. False: the
  * request may start. */
 bool node_nslock_intercepts(struct node *node, const struct op *op, ticket asker);
-/* Returns whether a message must be ignored because its sender is no member of an exclusive lock.
+/* Returns whether a message must be refused because its sender is no member of an exclusive lock.
  */
 bool node_nslock_fences(const struct node *node, uint64_t peer, const struct message *message);
 /* Returns whether this peer has the lease with this number, and it is not about to expire. */

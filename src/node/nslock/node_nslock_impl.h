@@ -18,7 +18,7 @@ enum nslock_mode {
     NSLOCK_RELEASED,
     NSLOCK_TRACK,     /* Log the keys that are created, deleted, locked or given another expiry. */
     NSLOCK_PAUSE,     /* Delay the writes of clients, and log all keys that change nevertheless. */
-    NSLOCK_EXCLUSIVE, /* Delay all requests of clients, and ignore peers that are not members. */
+    NSLOCK_EXCLUSIVE, /* Delay all requests of clients, and refuse peers that are not members. */
     NSLOCK_FLUSH,     /* The same, but start the requests whose keys are clean. */
 };
 

@@ -396,6 +396,28 @@ TEST(test_a_peer_without_the_lease_can_neither_scan_nor_query)
     net_delete(net);
 }
 
+TEST(test_a_peer_without_the_lease_is_refused_before_its_timeout)
+{
+    const struct op ops[] = {strong_op(OP_GET, NULL),
+                             {.kind = OP_LIST, .ns = slice_text(LOCKS)},
+                             {.kind = OP_SCAN, .ns = slice_text(LOCKS)}};
+
+    for (size_t i = 0; i < sizeof ops / sizeof ops[0]; i++) {
+        struct net *net = strong_net(3);
+        struct op op = ops[i];
+        instant began;
+
+        net->is_silent = net->cut[0][2] = net->cut[2][0] = true;
+        assert_int_equal(net_do(net, 0, &FLUSH_LOCK)->status, STATUS_OK);
+        net->cut[0][2] = net->cut[2][0] = false; /* the next poll has not reached peer 2 yet */
+        op.timeout_ms = 10000;
+        began = net->now;
+        assert_int_not_equal(net_do(net, 2, &op)->status, STATUS_DEADLINE);
+        assert_true(net->now - began < NSLOCK_LEASE_US);
+        net_delete(net);
+    }
+}
+
 TEST(test_a_restore_waits_for_the_lock)
 {
     struct net *net = strong_net(3);
