@@ -269,19 +269,23 @@ static bool plan_mentions(const struct sql_plan *plan, const char *name)
            sql_tokens_name(plan->given_reduce.first, plan->given_reduce.end, slice_text(name));
 }
 
+#define TWO_SPELLINGS                                                                              \
+    "JSON that is compared with and without escapes such as K\\u00f6ln, so equal values have "     \
+    "different text; compare their parts, with ->> or json_each"
+
 /* Returns whether a statement compares or groups JSON text in which only some have escapes. */
-static bool column_has_two_spellings(const struct sql_text *text, const struct sql_column *column)
+static bool text_has_two_spellings(const struct sql_text *text, uint32_t seen, uint32_t uses)
 {
-    if ((column->uses & USE_CHARACTERS) && sql_escapes_differ(column->seen, column->seen) &&
+    if ((uses & USE_CHARACTERS) && sql_escapes_differ(seen, seen) &&
         sql_tokens_find(text->first, text->end,
                         "group partition distinct join union except intersect"))
         return true;
     for (const struct sql_token *token = text->first;
-         (column->uses & (USE_WORDS | USE_EXPRESSION)) && token < text->end; token++)
+         (uses & (USE_WORDS | USE_EXPRESSION)) && token < text->end; token++)
         if (token->kind == TOKEN_STRING &&
             (sql_token_is_json(token) ||
              (token->open && sql_token_is(token->open - 1, "json_array json_object"))) &&
-            sql_escapes_differ(column->seen, sql_escapes_seen(token->name)))
+            sql_escapes_differ(seen, sql_escapes_seen(token->name)))
             return true;
     return false;
 }
@@ -325,9 +329,8 @@ static const char *column_fault(const struct sql_plan *plan, const struct sql_co
     if ((column->seen & SEEN_WORDS) && (column->uses & TAKES_AS_NUMBER) && !is_checked)
         return "text that is not a plain number, and this statement would take it for one; CAST it "
                "AS numeric to use its leading digits";
-    if (column_has_two_spellings(&plan->bound, column))
-        return "JSON that is compared with and without escapes such as K\\u00f6ln, so equal values "
-               "have different text; compare their parts, with ->> or json_each";
+    if (text_has_two_spellings(&plan->bound, column->seen, column->uses))
+        return TWO_SPELLINGS;
     if ((column->seen & (SEEN_HUGE | SEEN_HUGE_TEXT)) && (column->uses & USE_PRESENCE) &&
         sql_tokens_find(plan->bound.first, plan->bound.end, "int integer bigint"))
         return "numbers that do not fit into 64 bits, which CAST would change";
@@ -458,6 +461,34 @@ static bool plan_confuses_types(const struct sql_plan *plan, const struct sql_en
            (text_compares(&plan->bound, words) || text_compares(&plan->bound_reduce, words));
 }
 
+/* Returns whether a token is a whole operand of an equality or of IN. */
+static bool token_is_equated(const struct sql_token *token)
+{
+    return !sql_token_is(token + 1, "-") &&
+           (sql_token_is(token - 1, "= is not") ||
+            (sql_token_is(token - 1, ">") && sql_token_is(token - 2, "<")) ||
+            (!sql_token_is(token - 1, ">") && sql_token_is(token + 1, "= ! < is")) ||
+            (token->open && sql_token_is(token->open - 1, "in")));
+}
+
+/* Returns whether the statement compares or groups JSON that its functions have extracted in two
+ * spellings. */
+static bool plan_extracts_two_spellings(const struct sql_plan *plan,
+                                        const struct sql_engine *engine)
+{
+    uint32_t seen = engine->escapes | engine->latest_escapes;
+    const struct sql_text *text = &plan->bound;
+
+    array_each (const struct sql_input, input, plan->inputs, plan->input_count)
+        seen |= input->escapes;
+    for (const struct sql_token *token = text->first; token < text->end; token++)
+        if (token->kind == TOKEN_STRING && sql_token_is_json(token) && token_is_equated(token) &&
+            sql_escapes_differ(seen, sql_escapes_seen(token->name)))
+            return true;
+    return text_has_two_spellings(text, seen, USE_CHARACTERS) ||
+           text_has_two_spellings(&plan->bound_reduce, seen, USE_CHARACTERS);
+}
+
 bool sql_column_hides_field(const struct sql_plan *plan, const struct sql_column *column)
 {
     char field[16];
@@ -502,6 +533,8 @@ bool sql_check_result(const struct sql_plan *plan, const struct sql_engine *engi
     else if (plan->input_count > 0 && sql_usage_misses_key_alias(&plan->given))
         fault =
             "GROUP BY key would use the built-in column and not the alias: choose another alias";
+    else if (plan_extracts_two_spellings(plan, engine))
+        fault = "the statement extracts " TWO_SPELLINGS;
     else if (plan_confuses_types(plan, engine))
         fault = "the statement compares a number with text such as '25', which equals no number; "
                 "append + 0 to the text to compare numbers, or || '' to the number to compare text";

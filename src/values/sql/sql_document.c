@@ -1,4 +1,5 @@
 /* sql_document.c: reads JSON text into nodes, one level at a time, and converts its values. */
+#include "hash.h"
 #include "sql_document.h"
 
 #include "sql_sqlite.h"
@@ -49,12 +50,20 @@ int sql_document_expand(struct sql_document *document, uint32_t node)
     return scan.is_valid ? SQLITE_OK : SQL_MALFORMED;
 }
 
+/* Discounts the escapes of the latest extracted JSON if it is this text. */
+static void engine_consume(struct sql_engine *engine, struct slice text)
+{
+    if (engine->latest_escapes && engine->latest_hash == hash_xxh64(0, text.data, text.size))
+        engine->latest_escapes = 0;
+}
+
 int sql_document_read(struct sql_document *document, struct slice text)
 {
     size_t capacity = text.size * (memchr(text.data, '\\', text.size) ? 2 : 1), begin = 0,
            end = text.size;
     int code;
 
+    engine_consume(document->engine, text);
     document->size = document->node_count = 0;
     while (begin < end && is_space(text.data[begin]))
         begin++;
@@ -104,7 +113,10 @@ int sql_document_cached(struct sql_engine *engine, struct slice text, struct sql
     for (*result = cache[i]; i > 0; i--)
         cache[i] = cache[i - 1];
     cache[0] = *result;
-    return is_cached ? SQLITE_OK : sql_document_read(*result, text);
+    if (!is_cached)
+        return sql_document_read(*result, text);
+    engine_consume(engine, text);
+    return SQLITE_OK;
 }
 
 void sql_documents_close(struct sql_engine *engine)
@@ -137,17 +149,29 @@ const char *sql_node_type(const struct sql_document *document, uint32_t node)
     return "integer";
 }
 
+void sql_node_result_json(sqlite3_context *context, struct sql_document *document, uint32_t node)
+{
+    struct sql_engine *engine = document->engine;
+    struct slice text = sql_node_text(document, node);
+    sqlite3_str *out = sql_output(context);
+
+    sql_put_minified(out, text);
+    engine->escapes |= engine->latest_escapes;
+    engine->latest_escapes = sql_escapes_seen(text);
+    if (engine->latest_escapes)
+        engine->latest_hash =
+            hash_xxh64(0, sqlite3_str_value(out), (size_t)sqlite3_str_length(out));
+    sql_result_text(context, out);
+    sqlite3_result_subtype(context, SQL_JSON_SUBTYPE);
+}
+
 void sql_node_result(sqlite3_context *context, struct sql_document *document, uint32_t node)
 {
     struct slice text = sql_node_text(document, node);
     uint8_t kind = text.data[0];
 
     if (sql_node_is_container(document, node)) {
-        sqlite3_str *out = sql_output(context);
-
-        sql_put_minified(out, text);
-        sql_result_text(context, out);
-        sqlite3_result_subtype(context, SQL_JSON_SUBTYPE);
+        sql_node_result_json(context, document, node);
     } else if (kind == '"') {
         text = jsonscan_unquote(text, document->text + document->size);
         sqlite3_result_text(context, (const char *)text.data, (int)text.size, SQLITE_TRANSIENT);

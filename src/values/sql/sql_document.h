@@ -66,6 +66,8 @@ struct slice sql_node_name(struct sql_document *document, uint32_t node);
 const char *sql_node_type(const struct sql_document *document, uint32_t node);
 /* Sets the result to a value, converted as json_extract does. */
 void sql_node_result(sqlite3_context *context, struct sql_document *document, uint32_t node);
+/* Sets the result to the minified JSON text of a value. */
+void sql_node_result_json(sqlite3_context *context, struct sql_document *document, uint32_t node);
 
 /* Returns empty text with space for a short result. */
 sqlite3_str *sql_output(sqlite3_context *context);

@@ -117,20 +117,12 @@ static int put_element(sqlite3_str *out, sqlite3_value *name, sqlite3_value *val
 
 /* --- functions that read */
 
-static void call_result_json(sqlite3_context *context, const struct sql_path *path)
-{
-    sqlite3_str *out = sql_output(context);
-
-    sql_put_minified(out, sql_node_text(path->document, path->node));
-    call_finish(context, out, SQLITE_OK, NULL);
-}
-
 static void call_json(sqlite3_context *context, int count, sqlite3_value **values)
 {
     struct sql_path path;
 
     if (call_find(context, count, values, &path))
-        call_result_json(context, &path);
+        sql_node_result_json(context, path.document, path.node);
 }
 
 static void call_valid(sqlite3_context *context, int count, sqlite3_value **values)
@@ -182,7 +174,7 @@ static void call_arrow(sqlite3_context *context, int count, sqlite3_value **valu
 
     (void)count;
     if (call_find_operand(context, values, &path))
-        call_result_json(context, &path);
+        sql_node_result_json(context, path.document, path.node);
 }
 
 static void call_double_arrow(sqlite3_context *context, int count, sqlite3_value **values)

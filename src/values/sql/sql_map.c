@@ -57,7 +57,8 @@ static bool mapping_summarize(struct mapping *mapping, const struct sql_part *pa
     }
     for (unsigned c = 0; c < SQL_COUNTS; c++)
         is_ok &= put_u32(out, counts[c]);
-    is_ok = is_ok && buffer_append(out, seen, seen_size) && put_u32(out, deferred);
+    is_ok = is_ok && put_u32(out, 0) && /* for the escapes, which mapping_evaluate sets */
+            buffer_append(out, seen, seen_size) && put_u32(out, deferred);
     for (uint32_t i = 0; is_ok && deferred > 0 && i < count; i++) {
         if (parts[i].state == SQL_PART_DONE && parts[i].columns) {
             size_t size = columns_header(parts[i].columns)->deferred_size;
@@ -123,6 +124,8 @@ static bool mapping_evaluate(struct mapping *mapping)
     out->data[4 * (COUNT_CODES + 1)] = engine->has_mixed_codes;
     out->data[4 * (COUNT_WORDS + 1)] = engine->has_mixed_words;
     out->data[4 * (COUNT_ROUNDED + 1)] = engine->has_rounded;
+    write_u32(&(struct writer){.data = out->data + 1 + 4 * SQL_COUNTS, .capacity = 4},
+              engine->escapes | engine->latest_escapes);
     return is_ok;
 }
 

@@ -288,6 +288,10 @@ struct sql_engine {
     bool has_mixed_codes; /* or with another code, an amount or a date */
     bool has_mixed_words; /* or with any text that is no number */
     bool has_rounded;     /* a JSON function has returned a number without all of its digits */
+    /* The sql_escapes_seen of the JSON that functions have extracted. That of the latest result is
+     * kept apart, because it does not count if the next JSON function takes that result apart. */
+    uint32_t escapes, latest_escapes;
+    uint64_t latest_hash;
     bool may_hash_groups; /* the statement that is being prepared needs its groups in no order */
     struct sql_table *observed; /* each of their columns that a statement names becomes needed */
     uint32_t observed_count;
@@ -585,6 +589,7 @@ struct sql_input {
     struct sql_error unknown; /* set if the namespace has neither keys nor settings */
     bool lists_lookup; /* the fields are listed again, of the documents that a lookup finds */
     uint64_t counts[SQL_COUNTS];
+    uint32_t escapes;    /* of the engines of its maps */
     struct buffer cells; /* gathered so far */
     struct sql_rows rows;
 };

@@ -137,6 +137,7 @@ static void query_gather(struct query *query, struct sql_input *input, const cha
     source.width = query_width(query);
     query->source.size = input->cells.size = input->rows.count = 0;
     memset(input->counts, 0, sizeof(input->counts));
+    input->escapes = 0;
     for (uint32_t i = 0; i < input->table.count; i++)
         input->table.columns[i].seen = 0;
     if (!sql_source_put(&query->source, &source, &input->table))
@@ -184,6 +185,7 @@ bool sql_query_add(struct sql_query *base, struct slice output, struct slice *de
                         (int)reader_left(&in), output.data + 1);
     for (unsigned i = 0; i < SQL_COUNTS; i++)
         input->counts[i] += read_u32(&in);
+    input->escapes |= read_u32(&in);
     for (uint32_t i = 0; i < input->table.count; i++)
         if (input->table.columns[i].state != COLUMN_IGNORED)
             input->table.columns[i].seen |= read_u32(&in);
@@ -399,6 +401,7 @@ static void query_plan(struct query *query)
 
     query->is_listing = query->engine.has_mixed_types = query->engine.has_rounded = false;
     query->engine.has_mixed_codes = query->engine.has_mixed_words = false;
+    query->engine.escapes = query->engine.latest_escapes = 0;
     for (uint32_t i = 0; i < plan->input_count; i++)
         buffer_clear(&plan->inputs[i].cells, 0);
     if (sql_plan(plan, &query->engine, &query->base.columns, &wanted) == PLAN_FAILED)

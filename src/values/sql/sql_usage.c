@@ -276,6 +276,25 @@ static unsigned usage_comparison(const struct sql_token *token, int step)
     return uses;
 }
 
+/* Returns the kinds of range of a name that is a bound of BETWEEN, or is followed by BETWEEN.
+ * usage_comparison examines only the lower bound. */
+static unsigned usage_bounds(const struct sql_token *before, const struct sql_token *after)
+{
+    const struct sql_token *between = after + sql_token_is(after, "not"), *token = between;
+
+    if (sql_token_is(before, "between") || sql_token_between(before))
+        return USE_OPEN_RANGE;
+    if (!sql_token_is(between, "between"))
+        return 0;
+    while (token->kind != TOKEN_END &&
+           !(token->depth == between->depth && sql_token_is(token, "and")))
+        token++;
+    if (token->kind == TOKEN_END || token[1].kind == TOKEN_END)
+        return 0;
+    token += sql_token_is(token + 2, ".") ? 3 : 1;
+    return usage_compared(token, false) & (USE_OPEN_RANGE | USE_JSON_RANGE | USE_NUMBER_RANGE);
+}
+
 /* --- mentions of a name */
 
 /* A mention of a name, together with the calls around it that only pass its value on. */
@@ -351,8 +370,10 @@ static struct mention mention_at(const struct sql_token *name)
         (sql_token_is(before, "(") && sql_token_is(before - 1, "json_extract json_array_length")) ||
         (sql_token_is(before, "(") && sql_token_is(before - 1, "cast count sum total avg") &&
          sql_token_is(after, ") as"));
-    if (!mention.is_consumed)
+    if (!mention.is_consumed) {
         uses |= usage_comparison(after, 1) | usage_comparison(before, -1);
+        mention.uses |= usage_bounds(before, after);
+    }
     if (uses == 0 && sql_token_is(before, "distinct") && sql_token_is(before - 1, "("))
         uses = USE_CHARACTERS | (sql_token_is(before - 2, "json_group_array") ? USE_RETURNED : 0);
     if (name->open && sql_token_is(name->open - 1, "using"))

@@ -973,6 +973,15 @@ TEST(test_rounded_numbers_and_escaped_json)
     expect("SELECT count(DISTINCT tags) FROM t", "[[3]]");
     sql_fixture_put(&fixture, "t", "e", "{\"tags\":[\"ö\"]}");
     expect_refusal("SELECT count(*) FROM t GROUP BY tags", "with and without escapes");
+    expect_refusal("SELECT count(*) FROM t GROUP BY value ->> 'tags'", "with and without escapes");
+    expect_refusal("SELECT DISTINCT tags -> 0 FROM t", "with and without escapes");
+    expect_refusal(
+        "SELECT count(DISTINCT j.value) FROM t, json_each(t.value) j WHERE j.key = 'tags'",
+        "with and without escapes");
+    expect_refusal("SELECT key FROM t WHERE json_extract(value, '$.tags') = '[\"ö\"]'",
+                   "with and without escapes");
+    expect("SELECT count(DISTINCT value -> 'tags' ->> 0) FROM t", "[[2]]");
+    expect("SELECT count(DISTINCT j.value) FROM t, json_each(t.value -> 'tags') j", "[[2]]");
     expect_field("SELECT tags FROM t WHERE tags ->> 0 LIKE 'ö' GROUP BY tags ->> 0", "warnings",
                  "[]");
     expect_field("SELECT upper(tags ->> 0) FROM t GROUP BY json_extract(tags, '$[0]')", "warnings",
@@ -1045,6 +1054,11 @@ TEST(test_a_range_between_words_and_numbers_is_refused)
 {
     open_users();
     expect_refusal("SELECT key FROM users WHERE city > age", "words meet numbers");
+    expect_refusal("SELECT key FROM users WHERE age BETWEEN 20 AND city", "words meet numbers");
+    expect_refusal("SELECT key FROM users WHERE 40 NOT BETWEEN city AND 50", "words meet numbers");
+    expect_refusal("SELECT key FROM users WHERE age BETWEEN 20 AND value ->> 'city'",
+                   "words meet numbers");
+    expect_refusal("SELECT key FROM users WHERE city BETWEEN 'A' AND age", "words meet numbers");
     expect_refusal("SELECT key FROM users WHERE age <= value ->> 'city'", "words meet numbers");
     expect_refusal("SELECT key FROM users WHERE city > (SELECT max(age) FROM users)",
                    "words meet numbers");
