@@ -50,14 +50,20 @@ static unsigned map_hash(const struct map *map, struct slice key)
     return (unsigned)hash_sip64(map->seed, key.data, key.size);
 }
 
-static struct map_entry *map_find(const struct map *map, struct slice key)
+/* The macros of uthash evaluate the hash once for each entry of a chain, so it is an argument. */
+static struct map_entry *map_search(const struct map *map, struct slice key, unsigned hash)
 {
     struct map_entry *entry = NULL;
 
     if (!key.data) /* memcmp of uthash takes no null pointer, not even for 0 bytes */
         key = slice_text("");
-    HASH_FIND_BYHASHVALUE(hh, map->entries, key.data, key.size, map_hash(map, key), entry);
+    HASH_FIND_BYHASHVALUE(hh, map->entries, key.data, key.size, hash, entry);
     return entry;
+}
+
+static struct map_entry *map_find(const struct map *map, struct slice key)
+{
+    return map->entries ? map_search(map, key, map_hash(map, key)) : NULL;
 }
 
 static struct map_entry *map_entry_new(struct slice key, void *value)
@@ -75,7 +81,8 @@ static struct map_entry *map_entry_new(struct slice key, void *value)
 
 enum status map_put(struct map *map, struct slice key, void *value)
 {
-    struct map_entry *entry = map_find(map, key);
+    unsigned hash = map_hash(map, key);
+    struct map_entry *entry = map_search(map, key, hash);
 
     ensure(value);
     ensure(key.size <= UINT32_MAX); /* uthash counts the bytes of a key as unsigned */
@@ -88,8 +95,7 @@ enum status map_put(struct map *map, struct slice key, void *value)
     entry = map_entry_new(key, value);
     if (!entry)
         return STATUS_MEMORY;
-    HASH_ADD_KEYPTR_BYHASHVALUE(hh, map->entries, entry->key, entry->size, map_hash(map, key),
-                                entry);
+    HASH_ADD_KEYPTR_BYHASHVALUE(hh, map->entries, entry->key, entry->size, hash, entry);
     if (entry->is_lost) {
         free(entry);
         return STATUS_MEMORY;
