@@ -17,6 +17,7 @@ enum store_log_state {
 struct store_log {
     uint64_t intact_size; /* bytes up to the end of the last complete record */
     uint64_t size;        /* bytes scanned */
+    uint64_t used_size;   /* of the file, without the zeros at its end */
     bool is_in_record;    /* the last fragment did not end its record */
     bool is_torn;         /* the record after `intact_size` lacks some of its bytes */
     bool is_torn_ended;   /* that record's last fragment has been seen */
@@ -24,8 +25,8 @@ struct store_log {
     uint32_t crc_table[256];
 };
 
-/* Starts a scan. */
-void store_log_init(struct store_log *log);
+/* Starts the scan of a file that has only zeros from `used_size` on. */
+void store_log_init(struct store_log *log, uint64_t used_size);
 /* Scans the next block. Every block but the last has STORE_LOG_BLOCK_SIZE bytes. */
 void store_log_scan(struct store_log *log, struct slice block);
 /* Returns the state of a log that ends after the blocks scanned so far. */

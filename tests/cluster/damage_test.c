@@ -43,6 +43,8 @@ static void flip(const char *path)
     assert_non_null(file);
     assert_int_equal(fseek(file, 0, SEEK_END), 0);
     size = ftell(file);
+    while (size > 0 && fseek(file, size - 1, SEEK_SET) == 0 && fgetc(file) == 0)
+        size--; /* the padding of a log */
     for (unsigned i = 0; size > 0 && i < FLIPS; i++) {
         long at = size / 2 + (size - size / 2) * (long)i / FLIPS;
         int byte;

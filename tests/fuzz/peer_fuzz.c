@@ -248,7 +248,7 @@ static enum store_log_state wal_scan(struct slice bytes, uint64_t *intact_size)
 {
     struct store_log log;
 
-    store_log_init(&log);
+    store_log_init(&log, UINT64_MAX);
     store_log_scan(&log, bytes);
     *intact_size = log.intact_size;
     return store_log_state(&log);

@@ -51,8 +51,11 @@ void wal_append(struct wal *wal, size_t size, struct prng *rng)
 enum store_log_state wal_scan(const struct wal *wal, uint64_t *intact_size)
 {
     struct store_log log;
+    size_t used = wal->size;
 
-    store_log_init(&log);
+    while (used > 0 && wal->bytes[used - 1] == 0)
+        used--;
+    store_log_init(&log, used);
     for (size_t at = 0; at < wal->size; at += STORE_LOG_BLOCK_SIZE) {
         size_t left = wal->size - at;
 

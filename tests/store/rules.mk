@@ -27,6 +27,11 @@ CHECK_STEPS += $(if $(BRIEF),,kills)
 kills: all ## kill a peer KILLS times during large writes, while another is down
 	@BUILD=$(abspath $(BUILD)) unshare --map-root-user --net tests/store/kills.py $(KILLS)
 
+CUTS ?= 20
+.PHONY: power-cuts
+power-cuts: all ## as root: cut the power of three peers CUTS times during Redis scripts
+	@unshare --mount tests/store/power_cuts.py $(abspath $(BUILD)) $(CUTS)
+
 .PHONY: full-disk
 full-disk: all ## fill small file systems, delete half of the data, write again
 	@BUILD=$(abspath $(BUILD)) unshare --map-root-user --mount --net tests/store/full_disk.py

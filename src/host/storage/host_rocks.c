@@ -5,9 +5,13 @@
 #include "bytes.h"
 #include "ensure.h"
 #include "host_rocks_error.h"
+#include "host_rocks_files.h"
 
 #define BATCH_KEEP_MAX (256u << 10) /* bytes */
-#define BATCH_KEEP_COUNT 64u        /* small batches after which the memory of a larger one goes */
+#define PADDED_BATCH_MAX                                                                           \
+    (32u << 10)               /* bytes; a larger batch costs more to write twice than to append */
+#define RECORD_HEADER_SIZE 7u /* of the write-ahead log */
+#define BATCH_KEEP_COUNT 64u  /* small batches after which the memory of a larger one goes */
 
 enum status host_rocks_take_error(char *error)
 {
@@ -145,6 +149,20 @@ static void host_rocks_batch_done(struct host_rocks *rocks)
     }
 }
 
+/* Keeps zeros ahead of small batches in the write-ahead log (docs/internals/storage.md#commits).
+ * After RocksDB has begun a new log, the count is too high until it has been used up. */
+static void rocks_pad_log(struct host_rocks *rocks)
+{
+    size_t size;
+
+    (void)rocksdb_writebatch_data(rocks->settings.batch, &size);
+    rocks->batch_size = (7 * rocks->batch_size + size) / 8;
+    size += RECORD_HEADER_SIZE;
+    if (size > rocks->padding && size <= PADDED_BATCH_MAX && rocks->batch_size <= PADDED_BATCH_MAX)
+        rocks->padding += host_rocks_files_pad_log(rocks->database);
+    rocks->padding -= size < rocks->padding ? size : rocks->padding;
+}
+
 bool host_rocks_begin(struct host_rocks *rocks)
 {
     pthread_mutex_lock(&rocks->writing);
@@ -163,8 +181,10 @@ enum status host_rocks_commit(struct host_rocks *rocks, enum status status, bool
 
     if (status == STATUS_OK)
         status = host_rocks_seal(rocks);
-    if (status == STATUS_OK)
+    if (status == STATUS_OK) {
+        rocks_pad_log(rocks);
         rocksdb_write(rocks->db, rocks->settings.write, rocks->settings.batch, &error);
+    }
     host_rocks_batch_done(rocks);
     if (error) /* a compaction may have met a corrupt block */
         (void)host_rocks_take_damage(rocks, error);

@@ -10,6 +10,8 @@
 #include "os/host_secret.h"
 #include "store_log.h"
 
+#define PADDING_BLOCKS 8u
+
 /* Receives the path and the name of a file. Any status but OK ends the walk. */
 typedef enum status files_visit(void *context, const char *path, const char *name);
 
@@ -97,12 +99,36 @@ enum status host_rocks_files_probe(const char *database, char *detail)
     return files_walk(database, files_probe, NULL, detail);
 }
 
+/* Finds the offset from which a file has only zeros. */
+static enum status files_find_padding(int fd, uint64_t *offset)
+{
+    uint8_t block[STORE_LOG_BLOCK_SIZE];
+    struct stat info;
+    size_t size = 0;
+
+    if (fstat(fd, &info) != 0)
+        return host_file_status(errno);
+    for (*offset = (uint64_t)info.st_size; *offset > 0 && size == 0; *offset += size) {
+        size = *offset < sizeof block ? (size_t)*offset : sizeof block;
+        *offset -= size;
+        if (pread(fd, block, size, (off_t)*offset) != (ssize_t)size)
+            return STATUS_IO;
+        while (size > 0 && block[size - 1] == 0)
+            size--;
+    }
+    return STATUS_OK;
+}
+
 static enum status files_scan_log(int fd, struct store_log *log)
 {
     uint8_t block[STORE_LOG_BLOCK_SIZE];
     size_t size = 0;
+    uint64_t used = 0;
+    enum status status = files_find_padding(fd, &used);
 
-    store_log_init(log);
+    if (status != STATUS_OK)
+        return status;
+    store_log_init(log, used);
     for (;;) {
         ssize_t got = read(fd, block + size, sizeof block - size);
 
@@ -133,10 +159,36 @@ enum status host_rocks_files_trim_log(const char *database, uint64_t *removed, c
         return host_explain(host_file_status(errno), found.log, "cannot open", detail);
     status = files_scan_log(fd, &log);
     if (status == STATUS_OK && store_log_state(&log) == STORE_LOG_TORN) {
-        *removed = log.size - log.intact_size;
+        *removed = log.used_size > log.intact_size ? log.used_size - log.intact_size : 0;
         if (ftruncate(fd, (off_t)log.intact_size) != 0 || fsync(fd) != 0)
             status = host_file_status(errno);
     }
     close(fd);
     return status == STATUS_OK ? status : host_explain(status, found.log, "cannot check", detail);
+}
+
+/* The padding ends with a block, because RocksDB takes less than a header at the end of a log for a
+ * torn record. RocksDB may be closing this file and cutting it to its records, which leaves a hole.
+ * Larger writes would make the kernel track dirty pages in larger units. */
+size_t host_rocks_files_pad_log(const char *database)
+{
+    static const uint8_t zeros[STORE_LOG_BLOCK_SIZE];
+    struct files_found found = {.count = 0};
+    char detail[HOST_DETAIL_SIZE];
+    int fd = files_walk(database, files_note, &found, detail) == STATUS_OK && found.log_number > 0
+                 ? open(found.log, O_WRONLY | O_CLOEXEC)
+                 : -1;
+    off_t start = fd >= 0 ? lseek(fd, 0, SEEK_END) : -1, end = start;
+    unsigned blocks = 0;
+
+    for (; start >= 0 && blocks < PADDING_BLOCKS; blocks++) {
+        size_t size = sizeof zeros - (size_t)end % sizeof zeros;
+
+        if (pwrite(fd, zeros, size, end) != (ssize_t)size)
+            break;
+        end += (off_t)size;
+    }
+    if (fd >= 0)
+        close(fd);
+    return blocks == PADDING_BLOCKS ? (size_t)(end - start) : PADDING_BLOCKS * sizeof zeros;
 }

@@ -1,5 +1,5 @@
-/* host_rocks_files.h: inspects and repairs the files of a closed store, without RocksDB. Each
- * function takes the store's directory, and explains a failure in `detail` (HOST_DETAIL_SIZE). */
+/* host_rocks_files.h: works on the files of a store without RocksDB. Each function takes the
+ * store's directory, and explains a failure in `detail` (HOST_DETAIL_SIZE). */
 #ifndef GOSSAMER_HOST_ROCKS_FILES_H
 #define GOSSAMER_HOST_ROCKS_FILES_H
 
@@ -14,5 +14,7 @@ enum status host_rocks_files_probe(const char *database, char *detail) MUST_USE;
  * size in `removed`. A damaged log is left unchanged. OK, or the status of an I/O error. */
 enum status host_rocks_files_trim_log(const char *database, uint64_t *removed,
                                       char *detail) MUST_USE;
+/* Appends zeros to the newest write-ahead log of an open store, which must not be written meanwhile. Returns after how many bytes to call it again. A failure only makes the next syncs slower. */
+size_t host_rocks_files_pad_log(const char *database);
 
 #endif

@@ -74,6 +74,8 @@ struct host_rocks {
     char directory[HOST_PATH_SIZE]; /* the data directory */
     char database[HOST_PATH_SIZE];  /* its db */
     unsigned batch_kept;            /* small batches left before the memory of a large one goes */
+    size_t batch_size;              /* a moving average, in bytes */
+    size_t padding;                 /* zeros that the write-ahead log is thought to end with */
     bool has_lost_commits;          /* the last open found that committed rows are missing */
     bool may_trim_log;              /* SYNCED covers the log that the last open found */
     struct host_reclaim reclaim;

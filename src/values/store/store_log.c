@@ -5,8 +5,9 @@
  *   masked CRC32C of type and data u32 | length u16 | type u8 | data        (little-endian)
  *
  * The store syncs each record before it writes the next, so a crash can affect only the last one.
- * It does so in two ways: the file ends early, or sectors that never reached the disk read as
- * zeros. etcd uses the same two tests. Anything else is damage. */
+ * It does so in two ways: the record ends early, where the file ends or its padding begins, or
+ * sectors that never reached the disk read as zeros. etcd uses the same two tests. Anything else is
+ * damage. */
 #include "store_log.h"
 
 #define LOG_HEADER_SIZE 7u
@@ -24,9 +25,9 @@ struct log_fragment {
     bool starts_record, ends_record;
 };
 
-void store_log_init(struct store_log *log)
+void store_log_init(struct store_log *log, uint64_t used_size)
 {
-    *log = (struct store_log){.size = 0};
+    *log = (struct store_log){.used_size = used_size};
     for (uint32_t i = 0; i < 256; i++) {
         uint32_t crc = i;
 
@@ -107,7 +108,7 @@ static bool log_has_record_after(const struct store_log *log, struct slice block
 static bool log_is_incomplete(const struct store_log *log, struct slice block,
                               const struct log_fragment *fragment)
 {
-    if (fragment->end <= block.size)
+    if (fragment->end <= block.size && log->size + fragment->end <= log->used_size)
         return log_has_hole(block, fragment->start, fragment->end);
     /* If the checksum matches at a shorter length, the data is complete and the length is wrong. */
     return !log_crc_matches(log, block, fragment, 0, block.size);
@@ -137,10 +138,11 @@ static size_t log_scan_fragment(struct store_log *log, struct slice block, size_
 
 void store_log_scan(struct store_log *log, struct slice block)
 {
-    for (size_t at = 0; at < block.size && !log->is_damaged;) {
+    for (size_t at = 0; at < block.size && log->size + at < log->used_size && !log->is_damaged;) {
         if (log->is_torn_ended)
             log->is_damaged = true; /* another write began, so the invalid record was synced */
-        else if (block.size - at < LOG_HEADER_SIZE)
+        else if (block.size - at < LOG_HEADER_SIZE ||
+                 log->used_size - log->size - at < LOG_HEADER_SIZE)
             break; /* the padding of a block, or part of a header */
         else
             at = log_scan_fragment(log, block, at);

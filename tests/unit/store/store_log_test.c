@@ -58,6 +58,23 @@ TEST(test_S3_unwritten_sectors_in_the_last_record_are_torn)
     }
 }
 
+TEST(test_S3_a_record_that_ends_early_in_the_padding_is_torn)
+{
+    size_t synced = write_two(100, BLOCK + 1000), end = wal.size;
+
+    wal.size = 3 * BLOCK;
+    memset(wal.bytes + end, 0, wal.size - end);
+    expect(STORE_LOG_TORN, end);
+    wal.bytes[end - 500] ^= 1;
+    expect(STORE_LOG_DAMAGED, 0);
+    wal.bytes[end - 500] ^= 1;
+    while (end-- > synced) {
+        wal.bytes[end] = 0;
+        if (end % BLOCK < 120 || end % 499 == 0)
+            expect(STORE_LOG_TORN, synced);
+    }
+}
+
 TEST(test_S1_every_flipped_bit_is_damage)
 {
     write_two(40, 60);

@@ -137,7 +137,8 @@ TEST(test_an_older_copy_is_noticed)
 static void shorten_log(const char *directory)
 {
     char path[HOST_PATH_SIZE], newest[256] = "";
-    struct stat info;
+    static uint8_t bytes[1u << 20];
+    size_t size;
     DIR *files;
 
     snprintf(path, sizeof path, "%s/db", directory);
@@ -148,8 +149,10 @@ static void shorten_log(const char *directory)
             snprintf(newest, sizeof newest, "%s", file->d_name);
     closedir(files);
     snprintf(path, sizeof path, "%s/db/%s", directory, newest);
-    assert_int_equal(stat(path, &info), 0);
-    assert_int_equal(truncate(path, info.st_size - 3), 0);
+    assert_int_equal(host_file_read(path, bytes, sizeof bytes, &size), STATUS_OK);
+    while (size > 0 && bytes[size - 1] == 0) /* the padding */
+        size--;
+    assert_int_equal(truncate(path, (off_t)size - 3), 0);
 }
 
 /* An older version leaves no SYNCED, or that of an earlier process. */
