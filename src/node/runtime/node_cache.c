@@ -3,7 +3,8 @@
  * Retained versions are written often and read rarely, and are not cached.
  *
  * Large values are kept in a list of their own, in the order of their use. They get there only
- * when they are read, and are shared with the replies instead of being copied.
+ * when they are read, and are shared with the replies instead of being copied. The tail of a log
+ * is kept there too, because its copies would soon evict all other rows.
  *
  * Of a row that is evicted or too large, a second cache keeps the metadata. That is enough to
  * overwrite the row, or to confirm that another replica has the same copy. Its entries are:
@@ -45,17 +46,17 @@ static void cache_trim_large(struct node_io *io, uint64_t limit, uint32_t count)
             io, blob_slice(list_entry(io->cache.used.next, struct cache_large, in_used)->row_key));
 }
 
-static void cache_keep_large(struct node_io *io, const struct store_row *row)
+static void cache_keep_large(struct node_io *io, struct slice row_key, struct blob *record)
 {
     struct cache_large *large = calloc(1, sizeof(*large));
 
-    cache_drop_large(io, row->key);
-    if (!large || map_put(&io->cache.large, row->key, large) != STATUS_OK) {
+    cache_drop_large(io, row_key);
+    if (!large || map_put(&io->cache.large, row_key, large) != STATUS_OK) {
         free(large);
         return;
     }
-    large->row_key = blob_keep(row->key);
-    large->record = blob_take(row->blob);
+    large->row_key = blob_keep(row_key);
+    large->record = blob_take(record);
     io->cache.large_size += large->record->size;
     list_push_back(&io->cache.used, &large->in_used);
 }
@@ -152,16 +153,31 @@ static void cache_keep(struct node *node, struct slice row_key, struct slice rec
     node_set_cache_limit(node, node->state.io->cache.limit); /* the metadata may have grown */
 }
 
-void node_cache_stored(struct node *node, struct slice row_key, struct slice record)
+static bool cache_is_tail(const struct node *node, struct slice row_key)
 {
+    struct slice ns, name;
+
+    return node->classes != 0 && node_row_split(row_key, &ns, &name) &&
+           slice_equal(ns, slice_text(LOG_NAMESPACE)) && !store_name_is_element(name);
+}
+
+void node_cache_stored(struct node *node, struct slice row_key, struct blob *record)
+{
+    struct node_io *io = node->state.io;
+
     if (store_key_is_version(row_key))
         return;
-    cache_drop_large(node->state.io, row_key);
-    store_cache_drop(node->state.io->cache.metadata, row_key);
-    if (record.size > 0 && node->state.io->cache.limit > 0)
-        cache_keep(node, row_key, record);
-    else
-        store_cache_drop(node->state.io->cache.rows, row_key);
+    if (blob_slice(record).size == 0 || io->cache.limit == 0) {
+        node_cache_drop(node, row_key);
+    } else if (cache_is_tail(node, row_key)) {
+        node_cache_drop(node, row_key);
+        cache_keep_large(io, row_key, record);
+        node_set_cache_limit(node, io->cache.limit);
+    } else {
+        cache_drop_large(io, row_key);
+        store_cache_drop(io->cache.metadata, row_key);
+        cache_keep(node, row_key, blob_slice(record));
+    }
 }
 
 static void cache_keep_head(struct node *node, const struct store_row *row, struct slice head)
@@ -187,7 +203,7 @@ enum status node_cache_loaded(struct node *node, const struct store_row *row, st
         return status;
     }
     if (row->blob && row->value.size >= STORE_BODY_MIN && store_key_listed(row->key).size > 0)
-        cache_keep_large(node->state.io, row);
+        cache_keep_large(node->state.io, row->key, row->blob);
     cache_keep(node, row->key, row->value);
     return status;
 }

@@ -173,8 +173,8 @@ void node_cache_close(struct node *node);
 uint64_t node_cache_limit(const struct node *node);
 /* Returns a reference that keeps a cached record valid, or NULL. */
 struct blob *node_cache_get(struct node *node, struct slice row_key, struct slice *record);
-/* Caches a record that was committed. An empty one only removes the previous record. */
-void node_cache_stored(struct node *node, struct slice row_key, struct slice record);
+/* Caches a record that was committed. NULL or an empty one only removes the previous record. */
+void node_cache_stored(struct node *node, struct slice row_key, struct blob *record);
 /* Verifies and caches a record or a head that the engine has returned. Status as of
  * store_record_open. */
 enum status node_cache_loaded(struct node *node, const struct store_row *row, struct slice *object);

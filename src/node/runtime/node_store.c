@@ -275,7 +275,7 @@ void node_row_stored(struct node *node, struct node_write *done, struct slice ro
 {
     node_row_changed(node, row_key);
     if (status == STATUS_OK)
-        node_cache_stored(node, row_key, done->is_copy ? SLICE_NONE : blob_slice(done->record));
+        node_cache_stored(node, row_key, done->is_copy ? NULL : done->record);
     store_pending_end(node->pending, row_key, done->ticket);
     node_call_hooks(row_stored, node, done, row_key, status);
     blob_drop(&done->row_key);
