@@ -167,25 +167,32 @@ static void queue_note_due(struct task_round *round, const struct node_task *tas
                                        wait->check_at ? wait->check_at : INSTANT_NEVER);
 }
 
-/* Releases the waiters whose time is up, or that may now try to consume. */
+/* Releases the waiters whose time is up, or that may now try to consume. If the key has a value
+ * and no waiter is new or due, that concerns only the front of the queue. */
 static void queue_advance(struct node *node, struct node_task *round,
-                          const struct crdt_object *object)
+                          const struct crdt_object *object, bool has_new_waiter)
 {
     const struct round_reservation *reserved = &round->round.reserved;
     bool is_empty = queue_is_empty_key(node, object), is_first = true;
     bool has_backlog = queue_has_backlog(node, object);
     uint64_t expected = queue_first_expected(node, &round->round);
     uint32_t allowed = queue_allowance(node, &round->round, is_empty);
+    bool is_due = node->now >= round->round.queue_due;
+    bool is_front_only = !is_empty && !is_due && !has_new_waiter && !round->round.has_groups;
     uint32_t groups[GROUP_SLOTS] = {0};
 
-    if (is_empty && round->round.is_queue_quiet && node->now < round->round.queue_due)
+    if (is_empty && round->round.is_queue_quiet && !is_due)
         return;
-    round->round.is_queue_quiet = is_empty;
-    round->round.queue_due = INSTANT_NEVER;
+    if (!is_front_only) {
+        round->round.is_queue_quiet = is_empty;
+        round->round.queue_due = INSTANT_NEVER;
+    }
     list_each_safe (struct node_task, task, &round->round.queue, in_load) {
         struct task_wait *wait = &task->coord.wait;
         bool is_next;
 
+        if (is_front_only && !is_first)
+            break;
         if (wait->group != 0) {
             queue_advance_group(node, round, task, queue_revision(object), groups);
             queue_note_due(&round->round, task);
@@ -273,6 +280,7 @@ static void queue_admit(struct node *node, struct node_task *round, struct node_
                                           .outcome = WAIT_NOT_NEEDED};
     if (seen.text.size == sizeof(uint64_t)) {
         task->coord.wait.group = (uint32_t)(bytes_load_u64(seen.text.data) >> 32);
+        round->round.has_groups = true;
         queue_confirm(&round->round, &task->coord.wait);
     }
     if (own.number == 0 || own.number == TICKET_NEW) {
@@ -313,7 +321,7 @@ bool node_queue_holds(struct node *node, struct node_task *round, struct node_ta
                                    !(task->coord.wait.flags & TICKET_DEFERS);
     if (round->round.is_queue_quiet)
         task->coord.wait.outcome = WAIT_WOKEN; /* as queue_advance would */
-    queue_advance(node, round, object);
+    queue_advance(node, round, object, true);
     return true;
 }
 
@@ -383,7 +391,7 @@ void node_queue_applied(struct node *node, struct node_task *round,
         round->round.reserved.ticket = 0;
     round->round.reserved.is_used = false; /* only the waiter's own change ends its reservation */
     if (!list_is_empty(&round->round.queue))
-        queue_advance(node, round, object);
+        queue_advance(node, round, object, false);
 }
 
 instant node_queue_deadline(const struct node *node, const struct node_task *round)

@@ -24,14 +24,28 @@ static bool together_put(struct node *node, struct node_task *round, struct node
     return true;
 }
 
+/* A wake-up shows no value, and only makes its client try to pop. So it needs no commit, and the
+ * pop can share a sync with the push. A timeout does need one, which reveals a new sequencer. */
+static bool together_only_wakes(const struct node_task *task)
+{
+    return node_op_is_step(&task->op, TXN_WAIT) && task->coord.wait.is_released &&
+           task->coord.wait.outcome != WAIT_TIMED_OUT;
+}
+
 /* Returns whether a batch that has changed nothing may be answered at once. */
 static bool together_is_confirmed(struct node *node, const struct node_task *round,
                                   const struct node_log *log, uint64_t version)
 {
-    list_each (const struct node_task, task, &round->round.batch, in_load)
+    bool reads = false;
+
+    list_each (const struct node_task, task, &round->round.batch, in_load) {
+        if (together_only_wakes(task))
+            continue;
         if (!node_log_is_confirmed(node, log, task))
             return false;
-    return node_log_row_is_committed(log, round->op.key, version);
+        reads = true;
+    }
+    return !reads || node_log_row_is_committed(log, round->op.key, version);
 }
 
 void node_together_attempt(struct node *node, struct node_task *round)

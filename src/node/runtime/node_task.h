@@ -202,6 +202,7 @@ struct task_round {
     uint64_t last_ticket;   /* the highest that the queue has seen */
     instant queue_due;      /* no waiter times out or is checked before this */
     bool is_queue_quiet;    /* the key was empty, and its waiters only need a value or a timeout */
+    bool has_groups;        /* a waiter of a consumer group has joined the queue */
     uint8_t misses;         /* consecutive reservations that have expired */
     struct dot lock_holder; /* the name of the transaction that holds the lock */
     instant blocked_since;

@@ -151,6 +151,33 @@ TEST(test_a_forwarded_read_waits_for_a_change_of_its_key)
     net_delete(log.net);
 }
 
+TEST(test_a_blocked_client_is_woken_before_the_change_is_committed)
+{
+    struct log_net log = log_net(3);
+    struct writer parts = writer_local(256);
+    buffer_auto steps = {.max = 256};
+    struct op wait = script_op(), write;
+    ticket waiter, writer;
+
+    log_increment(log.net, log.owners[0], 0);
+    script_put_step(&steps, EDIT_IF_REVISION, 0);
+    script_put_part(&parts, "a0", &steps);
+    wait.kv.body = writer_done(&parts);
+    wait.kv.txn.will_take = true;
+    wait.wait_ms = 2000;
+    waiter = net_ask(log.net, log.owners[1], &wait);
+    net_run(log.net, 200);
+    assert_int_equal(log.net->answered[waiter % NET_ANSWERS], 0);
+    for (unsigned peer = 0; peer < 3; peer++)
+        log.net->peers[peer].is_held = true;
+    write = log_increments(1);
+    writer = net_ask(log.net, log.owners[0], &write);
+    net_run(log.net, 20);
+    assert_int_not_equal(log.net->answered[waiter % NET_ANSWERS], 0);
+    assert_int_equal(log.net->answered[writer % NET_ANSWERS], 0);
+    net_delete(log.net);
+}
+
 TEST(test_a_read_counts_a_replica_that_is_still_storing_the_tail)
 {
     for (unsigned slow = 1; slow < 3; slow++) {
