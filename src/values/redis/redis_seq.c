@@ -543,12 +543,33 @@ void redis_seq_remove(struct redis_seq *seq, struct redis_at *at)
     redis_seq_remove_many(seq, at, 1);
 }
 
+/* Overwrites the item at a position in an inline block with one of the same size. */
+static void seq_overwrite(const struct redis_seq *seq, struct redis_at *at, struct slice item)
+{
+    struct redis_block entry = seq_rest(at);
+    struct redis_extent position = seq_position(at);
+    uint8_t *data;
+
+    entry.count = 1;
+    entry.size = (uint32_t)(at->item.data + item.size - entry.data);
+    if (seq->tree->open)
+        redis_change_removing(seq, position, &entry);
+    data = seq_own(seq, at->block, 0) + at->offset;
+    memmove(data + entry.size - item.size, item.data, item.size);
+    if (seq->tree->open)
+        redis_change_inserted(seq, position, slice_of(data, entry.size));
+}
+
 void redis_seq_replace(struct redis_seq *seq, struct redis_at *at, struct slice item)
 {
     struct slice key;
 
     if (!redis_seq_read(seq, at))
         return; /* its chunk is missing */
+    if (!at->block->page && item.size == at->item.size && item.size > 0) {
+        seq_overwrite(seq, at, item);
+        return;
+    }
     key = at->key;
     if (key.size > 0) /* the removal may overwrite it */
         key.data = memcpy(redis_room(seq->call, key.size), key.data, key.size);

@@ -96,21 +96,30 @@ static void zset_unsort(struct redis_parts *zset, const struct redis_at *at)
         redis_seq_remove(&zset->seqs[1], &sorted);
 }
 
-bool zset_put(struct redis_parts *zset, struct slice member, double score)
+/* Sets the score of a member that redis_seq_find has looked for in the first sequence. */
+static void zset_put_at(struct redis_parts *zset, struct redis_at *at, bool is_there,
+                        struct slice member, double score)
 {
-    struct redis_at at, sorted;
-    bool is_there = redis_seq_find(&zset->seqs[0], member, &at);
+    struct redis_at sorted;
     struct slice key = zset_key(zset, member, zset_order(score));
     struct slice item = slice_of(key.data, ZSET_SCORE_SIZE);
 
     if (is_there) {
-        zset_unsort(zset, &at);
-        redis_seq_replace(&zset->seqs[0], &at, item);
+        zset_unsort(zset, at);
+        redis_seq_replace(&zset->seqs[0], at, item);
     } else {
-        redis_seq_insert(&zset->seqs[0], &at, member, item);
+        redis_seq_insert(&zset->seqs[0], at, member, item);
     }
     (void)redis_seq_find(&zset->seqs[1], key, &sorted);
     redis_seq_insert(&zset->seqs[1], &sorted, key, SLICE_NONE);
+}
+
+bool zset_put(struct redis_parts *zset, struct slice member, double score)
+{
+    struct redis_at at;
+    bool is_there = redis_seq_find(&zset->seqs[0], member, &at);
+
+    zset_put_at(zset, &at, is_there, member, score);
     return is_there;
 }
 
@@ -205,8 +214,9 @@ struct zset_adding {
 /* Adds one; false: the sum of its scores is no number. */
 static bool zset_add_one(struct zset_adding *adding, struct slice member, double score)
 {
-    double before = 0;
-    bool is_there = zset_find(&adding->zset, member, &before);
+    struct redis_at at;
+    bool is_there = redis_seq_find(&adding->zset.seqs[0], member, &at);
+    double before = is_there ? zset_read(&adding->zset, &adding->zset.seqs[0], &at).score : 0;
 
     if (is_there && (adding->has & OPTION_INCR))
         score += before;
@@ -220,7 +230,7 @@ static bool zset_add_one(struct zset_adding *adding, struct slice member, double
     adding->score = score;
     if (is_there && score == before)
         return true;
-    (void)zset_put(&adding->zset, member, score);
+    zset_put_at(&adding->zset, &at, is_there, member, score);
     adding->added += !is_there;
     adding->changed++;
     return true;
