@@ -150,7 +150,7 @@ uint8_t node_forward_owners(struct node *node, const struct node_task *task,
                             const struct place_owners *owners, uint64_t *ordered)
 {
     uint64_t ids[SET_MAX] = {0}, writer = forward_writer(node, task, owners);
-    uint8_t order[SET_MAX], count = 0, at = 0;
+    uint8_t order[SET_MAX], places[SET_MAX], count = 0, at = 0;
     bool is_ordered = forward_is_ordered(node, &task->op);
 
     for (uint8_t i = 0; i < owners->count; i++) {
@@ -160,14 +160,17 @@ uint8_t node_forward_owners(struct node *node, const struct node_task *task,
             node_peer_is_reachable(node, id8))
             ids[count++] = id8;
     }
-    node_balance_rank(node, task, ids, count, order);
+    if (!is_ordered)
+        node_balance_rank(node, task, ids, count, order);
     /* The last proposer of a strong key comes first, so that one owner runs all its rounds. */
+    for (uint8_t i = 0; i < count; i++)
+        places[i] = forward_is_last(node, task, ids[i]) ? 2 : ids[i] != writer;
     for (int place = 0; at < count; place++) {
         for (uint8_t i = 0; i < count; i++) {
-            uint64_t id8 = ids[is_ordered ? i : order[i]];
+            uint8_t next = is_ordered ? i : order[i];
 
-            if (place == (forward_is_last(node, task, id8) ? 2 : id8 != writer))
-                ordered[at++] = id8;
+            if (places[next] == place)
+                ordered[at++] = ids[next];
         }
     }
     return count;

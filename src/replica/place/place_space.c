@@ -20,6 +20,7 @@
 
 #define SPACE_DEFAULT "_default"
 #define SPACES_MAX (NAMESPACES_MAX + NAMESPACES_GONE_MAX)
+#define SPACE_HINTS 1024u
 #define SPACE_FORM_SIZE (1 + NS_SIZE_MAX + 1 + 7 + 8 + 8 + 24) /* bytes of the canonical form */
 
 struct place_spaces {
@@ -27,6 +28,7 @@ struct place_spaces {
     uint32_t count;
     bool has_log;                            /* it has the record of LOG_NAMESPACE */
     uint64_t digest;                         /* sum of hashes of the records */
+    uint16_t hints[SPACE_HINTS];             /* by the hash of a name: its probable index */
     struct space_record records[SPACES_MAX]; /* by name */
 };
 
@@ -142,6 +144,18 @@ static uint32_t space_search(const struct place_spaces *spaces, struct slice nam
     return at;
 }
 
+/* A request looks up its namespace a dozen times. A wrong hint only costs a search. */
+static uint32_t space_hint_slot(struct slice name)
+{
+    return hash_xxh64(0, name.data, name.size) % SPACE_HINTS;
+}
+
+static void space_update_hints(struct place_spaces *spaces)
+{
+    for (uint32_t i = 0; i < spaces->count; i++)
+        spaces->hints[space_hint_slot(space_name(&spaces->records[i]))] = (uint16_t)i;
+}
+
 /* How many records are deleted, and which of them was first: `first` is spaces->count if none is.
  * Those that gave their namespace another class go last. */
 static uint32_t space_gone(const struct place_spaces *spaces, uint32_t *first)
@@ -170,6 +184,7 @@ static void space_drop(struct place_spaces *spaces, uint32_t at)
     spaces->digest -= space_hash(spaces, record);
     spaces->count--;
     memmove(record, record + 1, (spaces->count - at) * sizeof(*record));
+    space_update_hints(spaces);
 }
 
 /* Puts a record with a new name at its place. */
@@ -190,6 +205,7 @@ static enum status space_insert(struct place_spaces *spaces, const struct space_
     spaces->count++;
     spaces->records[at] = *record;
     spaces->digest += space_hash(spaces, record);
+    space_update_hints(spaces);
     return STATUS_OK;
 }
 
@@ -239,8 +255,11 @@ bool place_spaces_has_room(const struct place_spaces *spaces, struct slice name)
 
 const struct space_record *place_spaces_find(const struct place_spaces *spaces, struct slice name)
 {
-    uint32_t at = space_search(spaces, name);
+    uint32_t at = spaces->hints[space_hint_slot(name)];
 
+    if (at < spaces->count && slice_equal(space_name(&spaces->records[at]), name))
+        return &spaces->records[at];
+    at = space_search(spaces, name);
     if (at == spaces->count || !slice_equal(space_name(&spaces->records[at]), name))
         return NULL;
     return &spaces->records[at];
