@@ -166,7 +166,7 @@ static void host_settle(struct host *host)
         bool is_busy;
 
         host_effects_perform(host);
-        if (host_storage_flush(host->storage))
+        if (host_storage_is_done(host->storage))
             host_poll_storage(host);
         is_busy = host_links_settle(host->links);
         is_busy |= host_http_pump(host->http);
@@ -244,7 +244,8 @@ static void host_on_prepare(struct ev_loop *loop, ev_prepare *watcher, int event
     host->is_restless = false;
     host_settle(host);
     host_udp_flush(host->udp);
-    host_links_flush(host->links);
+    host_links_flush(host->links); /* first, because a woken thread may take this core */
+    host->is_restless |= host_storage_flush(host->storage);
     host_http_flush(host->http);
     if (host->performed == host->effects.count)
         host_effects_reset(host);
