@@ -56,6 +56,7 @@ struct node_config {
     enum balance_policy balance;          /* where nothing else is said; DEFAULT: hcl */
     uint32_t chunks_inline_max; /* bytes of a large Redis value that lie in its own row; 0: 32 KB */
     uint32_t split_size;        /* bytes of a log's changes, above which they are split; 0: 4 MiB */
+    uint32_t batch_us;          /* for which commands wait for others to share their request */
     uint32_t plain_max;         /* as in struct value_call */
     uint32_t stored_size_min;   /* as in struct value_keys; 0: 1 MiB */
     uint64_t log_memory;        /* bytes for the keys that sequencers keep open; 0: a default */

@@ -105,6 +105,9 @@ bool program_put_source(struct buffer *out, const char *sha, struct slice source
 /* These implement value_ops.wants_used and value_ops.put_used. */
 bool program_wants_used(struct slice program);
 void program_put_used(struct buffer *out, const struct value_used *used);
+/* These implement value_ops.is_one_command and value_ops.take_reply. */
+bool program_is_one_command(struct slice program, struct value_command *command);
+struct slice program_take_one_reply(struct reader *in);
 /* Returns false if a record is of another kind. */
 bool program_read_used(const struct program_record *record, struct value_used *used);
 /* Reads the next record. Returns false at the end, or if the bytes are malformed. */

@@ -94,6 +94,12 @@ struct value_used {
     uint64_t before, after;
 };
 
+/* A program with one command. The commands of programs with equal heads can follow one head. */
+struct value_command {
+    struct slice head, text;
+    bool writes;
+};
+
 /* A `body` is that of a value of this `kind`, or empty. */
 struct value_ops {
     uint8_t kind; /* enum crdt_kind. The commands also work on plain values (CRDT_VALUE). */
@@ -128,6 +134,10 @@ struct value_ops {
      * One that does not fit is left out. */
     bool (*wants_used)(struct slice program);
     void (*put_used)(struct buffer *reply, const struct value_used *used);
+    /* Returns whether a program is a single command on one key, which may share a program. */
+    bool (*is_one_command)(struct slice program, struct value_command *command);
+    /* Takes the reply to the next such command from that of a program. Empty: it has not run. */
+    struct slice (*take_reply)(struct reader *in);
     /* Returns the size of a value's contents, including its chunks. */
     uint64_t (*weight)(struct slice body);
     /* Returns the earliest expiry of a part of the value, such as a hash field, or 0. Commands do

@@ -130,7 +130,8 @@ static void node_handle(struct node *node, const struct event *event)
     case EVENT_LINK_ROOM: /* bulk transfer is paced by its own windows for now */
         break;
     case EVENT_REQUEST:
-        node_request(node, &event->request.op, event->request.ticket);
+        if (!node_batch_takes(node, &event->request.op, event->request.ticket))
+            node_request(node, &event->request.op, event->request.ticket);
         break;
     case EVENT_CANCEL:
         node_cancel(node, event->cancel.ticket);
@@ -186,7 +187,8 @@ void node_step(struct node *node, const struct event *event, struct effects *eff
     if (node->is_recovering)
         node_available_recovers(node);
     node_settle(node);
-    while (node_rollback_drive(node, node_request) || node_program_drive(node, node_request))
+    while (node_rollback_drive(node, node_request) || node_program_drive(node, node_request) ||
+           node_batch_drive(node, node_request))
         node_settle(node);
     node->fx = NULL;
 }

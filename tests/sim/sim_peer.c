@@ -83,6 +83,7 @@ static void peer_config(struct sim *sim, struct sim_node *peer, struct node_conf
                                    .stored_size_min = 1000,
                                    .plain_max = sim->plan.plain_max,
                                    .split_size = sim->plan.network == PROFILE_WAN ? 0 : 1500,
+                                   .batch_us = (uint32_t)(sim->seed % 3) * 4000,
                                    .log_memory = (uint64_t)16384 << sim->seed % 4 * 4,
                                    .retry_percent = 20,
                                    .hints_count_max = sim->plan.hints,

@@ -20,6 +20,13 @@ void node_program_ask(struct node *node, const struct op *op, ticket asker);
  * those programs. Returns false if there was nothing to do. */
 bool node_program_drive(struct node *node, node_program_start *start);
 
+/* --- node_batch.c */
+
+/* Adds a client's request to a batch, or returns false if it must be started by itself. */
+bool node_batch_takes(struct node *node, const struct op *op, ticket asker);
+/* Like node_program_drive, for batches. */
+bool node_batch_drive(struct node *node, node_program_start *start);
+
 /* --- node_strong_direct.c */
 
 /* Runs a direct request (node_op_is_direct) at the sequencer. */

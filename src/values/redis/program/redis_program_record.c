@@ -1,6 +1,7 @@
 /* redis_program_record.c: encodes and decodes the records of programs (redis_program.h). */
 #include "redis.h"
 #include "redis_program.h"
+#include "redis_table.h"
 
 #define RECORD_SIZE 13u /* bytes without the text */
 
@@ -102,6 +103,36 @@ bool program_wants_used(struct slice program)
     struct program_head head;
 
     return program_take_head(&in, &head) && head.flags & PROGRAM_NOLOOP;
+}
+
+bool program_is_one_command(struct slice program, struct value_command *command)
+{
+    struct reader in = reader_over(program), words;
+    const struct redis_command *known;
+    struct program_record record;
+    struct program_head head;
+
+    if (!program_take_head(&in, &head) || head.flags & (PROGRAM_TRACKED | PROGRAM_NOLOOP))
+        return false;
+    command->head = slice_of(program.data, in.at);
+    command->text = slice_of(program.data + in.at, reader_left(&in));
+    if (!program_take(&in, &record) || record.kind != PROGRAM_CALL || reader_left(&in) > 0)
+        return false;
+    words = reader_over(record.text);
+    known = redis_command_find(read_slice(&words, read_u32(&words)));
+    command->writes = known && known->writes;
+    return known && (known->form == KEY_1 || known->form == KEY_2) && !known->compose;
+}
+
+struct slice program_take_one_reply(struct reader *in)
+{
+    struct program_record record;
+    size_t start = in->at;
+
+    while (program_take(in, &record))
+        if (record.kind == PROGRAM_REPLY)
+            return slice_of(in->data + start, in->at - start);
+    return SLICE_NONE;
 }
 
 void program_put_used(struct buffer *out, const struct value_used *used)
