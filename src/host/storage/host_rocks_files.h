@@ -14,7 +14,8 @@ enum status host_rocks_files_probe(const char *database, char *detail) MUST_USE;
  * size in `removed`. A damaged log is left unchanged. OK, or the status of an I/O error. */
 enum status host_rocks_files_trim_log(const char *database, uint64_t *removed,
                                       char *detail) MUST_USE;
-/* Appends zeros to the newest write-ahead log of an open store, which must not be written meanwhile. Returns after how many bytes to call it again. A failure only makes the next syncs slower. */
+/* Appends zeros to the newest write-ahead log of an open store, which must not be written
+ * meanwhile. Returns after how many bytes to call it again. A failure only makes syncs slower. */
 size_t host_rocks_files_pad_log(const char *database);
 
 #endif

@@ -108,20 +108,26 @@ bool node_batch_takes(struct node *node, const struct op *op, ticket asker)
 
 /* --- sending */
 
-/* Starts a program with the commands of the members from `first` to `last`. */
-static void batch_start(struct node *node, const struct node_batch *batch, uint32_t first,
-                        uint32_t last, ticket id, node_program_start *start)
+/* Starts a program with a batch's head and some of its commands. */
+static void batch_start(struct node *node, const struct node_batch *batch, struct slice commands,
+                        ticket id, node_program_start *start)
 {
-    size_t from = first > 0 ? batch->members[first - 1].end : batch->head_size;
-    size_t size = batch->members[last].end - from;
-    struct writer out = effects_writer(node->fx, batch->head_size + size);
+    struct writer out = effects_writer(node->fx, batch->head_size + commands.size);
     struct op op = batch->op;
 
     write_bytes(&out, batch->text.data, batch->head_size);
-    write_bytes(&out, batch->text.data + from, size);
+    write_slice(&out, commands);
     op.kv.body = writer_done(&out);
     effects_hold_blob(node->fx, blob_take(batch->memory));
     start(node, &op, id);
+}
+
+/* Returns the commands of the members from `first` to `last`. */
+static struct slice batch_commands(const struct node_batch *batch, uint32_t first, uint32_t last)
+{
+    size_t from = first > 0 ? batch->members[first - 1].end : batch->head_size;
+
+    return slice_of(batch->text.data + from, batch->members[last].end - from);
 }
 
 /* Sends each member from `first` on by itself, and frees the batch. */
@@ -130,7 +136,7 @@ static void batch_dissolve(struct node *node, struct node_batch *batch, uint32_t
 {
     for (uint32_t i = first; i < batch->count; i++)
         if (batch->members[i].asker != 0)
-            batch_start(node, batch, i, i, batch->members[i].asker, start);
+            batch_start(node, batch, batch_commands(batch, i, i), batch->members[i].asker, start);
     batch_free(batch);
 }
 
@@ -142,7 +148,7 @@ static void batch_send(struct node *node, struct node_batch *batch, node_program
     }
     list_push_back(&node->state.batches->sent, &batch->in_batches);
     metric_add(&node->metrics, METRIC_LOG_BATCHED, batch->count);
-    batch_start(node, batch, 0, batch->count - 1, batch->id, start);
+    batch_start(node, batch, batch_commands(batch, 0, batch->count - 1), batch->id, start);
 }
 
 /* --- replies */
