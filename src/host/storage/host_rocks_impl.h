@@ -22,7 +22,7 @@
 #define HOST_FLUSH_SPACE (16u << 20) /* bytes of disk for the memtables and a new log */
 
 struct host_reclaim {
-    uint64_t written; /* commit thread: bytes of all rows so far */
+    _Atomic uint64_t written; /* by the commit thread: bytes of all rows so far */
     /* Commit thread: large rows that were recently replaced. */
     struct host_reclaim_recent {
         uint64_t hash;
@@ -216,6 +216,7 @@ struct host_reclaim_state {
     uint64_t size;              /* of the store's tables and blob files */
     bool is_low;                /* the disk is full, or nearly so */
     uint64_t purges;            /* rows */
+    uint64_t inflow;            /* written in a second, of late */
 };
 
 /* host_rocks_reclaim_is_due returns whether a pass would free enough to be worth its cost. */

@@ -22,6 +22,9 @@
 #define PURGED_KEY "purged"   /* one byte: a purge awaits its pass */
 #define DELETED_MIN (4 * MIB)
 #define DELETED_PART 16u      /* a pass is due when this part of the store was deleted */
+#define CHURN_S 60u           /* deletions that are replaced within this time can wait, */
+#define CHURN_PART 3u         /* up to this part of the store */
+#define CHURN_MIN (64 * MIB)  /* or this, if it is more */
 #define LOW_GAIN_MIN MIB      /* on a full disk, this much is worth a pass */
 #define LOW_MARGIN (16 * MIB) /* above min_free, where large values are refused already */
 #define REST_US INSTANT_S(10) /* between passes, or REST_TIMES as long as the last one took */
@@ -29,7 +32,8 @@
 #define COLLECTED_PART 4u       /* blob collection ends when less of the store is garbage */
 #define FORCE_LAST_LEVEL 3      /* BottommostLevelCompaction::kForceOptimized */
 #define UNCACHE_SIZE (64 * MIB) /* of files in one tick */
-#define TICK_NS 250000000L
+#define TICKS_PER_S 4u
+#define TICK_NS (1000000000L / TICKS_PER_S)
 
 static const enum store_family reclaim_families[] = {STORE_OBJ, STORE_IDX, STORE_HINT};
 #define RECLAIM_FAMILIES (sizeof reclaim_families / sizeof reclaim_families[0])
@@ -92,12 +96,16 @@ void host_rocks_reclaim_save(struct host_rocks *rocks)
                               sizeof DELETED_KEY - 1, (const char *)number, sizeof number);
 }
 
+/* A busy queue or log deletes all the time, and each pass rewrites the whole store. */
 bool host_rocks_reclaim_is_due(const struct host_reclaim_state *state)
 {
+    uint64_t most = state->size / CHURN_PART > CHURN_MIN ? state->size / CHURN_PART : CHURN_MIN;
+
     if (state->is_low)
         return state->replaced >= LOW_GAIN_MIN;
     return state->purges > 0 ||
-           (state->deleted >= DELETED_MIN && state->deleted >= state->size / DELETED_PART);
+           (state->deleted >= DELETED_MIN && state->deleted >= state->size / DELETED_PART &&
+            state->deleted >= instant_min(CHURN_S * state->inflow, most));
 }
 
 /* --- measuring */
@@ -373,13 +381,16 @@ static void *reclaim_run(void *context)
 {
     struct host_rocks *rocks = context;
     instant ended = 0;
-    uint64_t took = 0;
+    uint64_t took = 0, written = rocks->reclaim.written, inflow = 0;
 
     while (reclaim_wait(&rocks->reclaim) && !rocks->is_failed) {
         struct host_reclaim_state state = reclaim_state(rocks);
         uint64_t space = host_rocks_free_space(rocks), rest = REST_TIMES * took;
         instant now = host_clock_now();
+        uint64_t added = rocks->reclaim.written - written;
 
+        written += added;
+        state.inflow = inflow = inflow - (inflow + TICKS_PER_S - 1) / TICKS_PER_S + added;
         if (space < HOST_FLUSH_SPACE)
             continue;
         if (atomic_exchange(&rocks->reclaim.is_cache_drop_due, false))

@@ -217,7 +217,7 @@ TEST(test_a_row_that_is_rewritten_and_then_deleted_counts_as_deleted)
 static bool is_due(uint64_t deleted, uint64_t replaced, uint64_t size, bool is_low)
 {
     return host_rocks_reclaim_is_due(
-        &(struct host_reclaim_state){deleted * MIB, replaced * MIB, size * MIB, is_low, 0});
+        &(struct host_reclaim_state){deleted * MIB, replaced * MIB, size * MIB, is_low, 0, 0});
 }
 
 TEST(test_a_pass_is_due_when_it_frees_enough)
@@ -228,4 +228,20 @@ TEST(test_a_pass_is_due_when_it_frees_enough)
     assert_true(is_due(100, 100, 1000, false));
     assert_false(is_due(0, 0, 1000, true));
     assert_true(is_due(0, 1, 1000, true));
+}
+
+TEST(test_a_pass_waits_while_new_data_replaces_the_deleted)
+{
+    struct host_reclaim_state state = {
+        .deleted = 200 * MIB, .size = 1000 * MIB, .inflow = 10 * MIB};
+
+    assert_false(host_rocks_reclaim_is_due(&state));
+    state.inflow = MIB;
+    assert_true(host_rocks_reclaim_is_due(&state));
+    state.inflow = 100 * MIB;
+    state.deleted = 400 * MIB;
+    assert_true(host_rocks_reclaim_is_due(&state));
+    state.deleted = 0;
+    state.purges = 1;
+    assert_true(host_rocks_reclaim_is_due(&state));
 }
