@@ -7,14 +7,19 @@
  * Other numbers are varints, and a negative one has the lowest bit set. The low bits of the flags
  * are the kind of the value, and the others say which optional fields are present. The body of a
  * collection is a list of changes of the value type. Any other body is the part that differs from
- * the previous one. */
+ * the previous one. If that part has few differences, the kind is CHANGE_SPARSE, and the body is:
+ *
+ *   n x (offset | size | bytes), each of which overwrites or extends the previous value */
 #include "node_log_impl.h"
 
 #define CHANGE_FIXED_MAX (13u + 7 * VARINT_SIZE_MAX)
 #define KEPT_SIZE_MIN 64u /* bytes of a body, below which it is logged whole */
+#define SPARSE_SIZE_MIN 512u
 #define COMPARED_AT_ONCE 256u
+#define PATCH_STEP 16u /* bytes that are compared at once for the end of a patch */
 
 enum {
+    CHANGE_SPARSE = 3,
     CHANGE_KIND_MASK = 3,
     CHANGE_HAS_BEFORE = 1 << 2,
     CHANGE_HAS_TIME = 1 << 3,
@@ -24,7 +29,7 @@ enum {
     CHANGE_HAS_KEPT = 1 << 7,
 };
 
-static const enum crdt_kind CHANGE_KINDS[] = {CRDT_TOMBSTONE, CRDT_VALUE, CRDT_REDIS};
+static const enum crdt_kind CHANGE_KINDS[] = {CRDT_TOMBSTONE, CRDT_VALUE, CRDT_REDIS, CRDT_VALUE};
 
 /* --- values */
 
@@ -95,7 +100,52 @@ static size_t change_common(struct slice a, struct slice b, size_t limit, bool i
     return same;
 }
 
-static struct log_change change_of(const struct node *node, const struct log_update *update)
+/* Returns the patches that make `new` of `old`, which is not longer. The result is empty if they
+ * need more than `limit` bytes. */
+static struct slice change_patches(struct node *node, struct slice old, struct slice new,
+                                   size_t limit)
+{
+    buffer_auto patches = {.max = limit};
+
+    for (size_t at = 0, end;; at = end) {
+        struct writer out;
+
+        if (at < old.size)
+            at += change_common(slice_of(old.data + at, old.size - at),
+                                slice_of(new.data + at, new.size - at), old.size - at, false);
+        if (at == new.size)
+            return effects_copy(node->fx, buffer_slice(&patches));
+        for (end = at; end + PATCH_STEP <= old.size && end - at <= limit &&
+                       memcmp(old.data + end, new.data + end, PATCH_STEP) != 0;)
+            end += PATCH_STEP;
+        end = end + PATCH_STEP > old.size ? new.size : end;
+        out = buffer_writer(&patches, 2 * VARINT_SIZE_MAX + end - at);
+        if (!out.data)
+            return SLICE_NONE;
+        write_varint(&out, at);
+        write_varint(&out, end - at);
+        write_bytes(&out, new.data + at, end - at);
+        patches.size += out.size;
+    }
+}
+
+/* Commands such as SETBIT can change bytes that are far apart in one commit. */
+static void change_thin_out(struct node *node, struct log_change *change, struct slice old,
+                            struct slice new)
+{
+    struct slice patches =
+        change->kind == CRDT_VALUE && change->body.size >= SPARSE_SIZE_MIN && new.size >= old.size
+            ? change_patches(node, old, new, change->body.size / 4)
+            : SLICE_NONE;
+
+    if (patches.size == 0)
+        return;
+    change->is_sparse = true;
+    change->kept_front = change->kept_back = 0;
+    change->body = patches;
+}
+
+static struct log_change change_of(struct node *node, const struct log_update *update)
 {
     const struct log_value *old = &update->key->now;
     const struct crdt_value *new = update->value;
@@ -115,6 +165,7 @@ static struct log_change change_of(const struct node *node, const struct log_upd
             change_common(old->value.body, new->body, limit - change.kept_front, true);
         change.body = slice_of(new->body.data + change.kept_front,
                                new->body.size - change.kept_front - change.kept_back);
+        change_thin_out(node, &change, old->value.body, new->body);
         change.before = change.body.size < new->body.size ? old->value.stamp : 0;
     }
     return change;
@@ -125,6 +176,7 @@ static void change_write(struct writer *out, const struct log_change *change)
     uint8_t *flags = write_room(out, 1);
 
     *flags = change->kind == CRDT_TOMBSTONE ? 0 : change->kind == CRDT_VALUE ? 1 : 2;
+    *flags = change->is_sparse ? CHANGE_SPARSE : *flags;
     ensure(CHANGE_KINDS[*flags] == change->kind);
     write_u64(out, change->revision);
     if (change->before) {
@@ -198,10 +250,9 @@ bool node_log_change_take(struct reader *changes, struct log_change *change)
     change->kept_front = flags & CHANGE_HAS_KEPT ? read_varint(&in) : 0;
     change->kept_back = flags & CHANGE_HAS_KEPT ? read_varint(&in) : 0;
     change->body = read_slice(&in, reader_left(&in));
-    changes->is_bad |= in.is_bad || (flags & CHANGE_KIND_MASK) == CHANGE_KIND_MASK ||
-                       change->meta.size > META_SIZE_MAX;
-    if (!changes->is_bad)
-        change->kind = CHANGE_KINDS[flags & CHANGE_KIND_MASK];
+    change->kind = CHANGE_KINDS[flags & CHANGE_KIND_MASK];
+    change->is_sparse = (flags & CHANGE_KIND_MASK) == CHANGE_SPARSE;
+    changes->is_bad |= in.is_bad || change->meta.size > META_SIZE_MAX;
     return !changes->is_bad;
 }
 
@@ -236,6 +287,22 @@ static bool change_splice(struct log_value *value, size_t front, size_t back, st
     return true;
 }
 
+static bool change_patch(struct log_value *value, struct slice patches)
+{
+    struct reader in = reader_over(patches);
+
+    do {
+        size_t size = value->value.body.size;
+        uint64_t at = read_varint(&in);
+        struct slice bytes = read_slice(&in, read_varint(&in));
+
+        if (in.is_bad || at > size ||
+            !change_splice(value, at, size - instant_min(at + bytes.size, size), bytes))
+            return false;
+    } while (reader_left(&in) > 0);
+    return true;
+}
+
 bool node_log_change_apply(struct node *node, struct log_value *value,
                            const struct log_change *change, struct slice summary)
 {
@@ -256,7 +323,8 @@ bool node_log_change_apply(struct node *node, struct log_value *value,
         if (!node->value_type->replay(&call, change->body, &middle))
             return false;
     }
-    if (!change_splice(value, change->kept_front, change->kept_back, middle))
+    if (change->is_sparse ? !change_patch(value, middle)
+                          : !change_splice(value, change->kept_front, change->kept_back, middle))
         return false;
     if (change->meta.size == 0 || !slice_equal(change->meta, blob_slice(value->meta))) {
         blob_drop(&value->meta);

@@ -416,6 +416,7 @@ struct log_change {
     struct slice meta;
     size_t kept_front, kept_back; /* bytes of the previous body */
     struct slice body;            /* the bytes between those, or the changes of a collection */
+    bool is_sparse;               /* `body` has patches for a string */
 };
 /* Sets an unused value to that of a row, which may be NULL, and decodes the row's order. */
 void node_log_value_open(struct log_value *value, struct blob *row, struct crdt_order *order);

@@ -4,7 +4,7 @@
 #include "redis_program.h"
 #include "text.h"
 
-#define WORDS_MAX 8u
+#define WORDS_MAX 10u
 #define MEMBERS 3000u
 
 /* Runs a command through a peer, and returns the start of its reply. */
@@ -94,6 +94,22 @@ TEST(test_a_change_of_a_large_collection_costs_what_it_changes)
     }
     assert_int_equal(counted(log.net, METRIC_LOG_CHECKPOINTS), checkpoints);
     assert_in_range(redo_of(log, 0)->dirty_size, 100, 100 * 200);
+    net_delete(log.net);
+}
+
+TEST(test_distant_changes_of_a_string_cost_what_they_change)
+{
+    struct log_net log = log_net(3);
+
+    command(log.net, 0, "SETRANGE k 29999 @");
+    net_run(log.net, 3000);
+    for (unsigned i = 0; i < 20; i++) /* the last ten extend it */
+        command(log.net, i % 3, "BITFIELD k SET u8 #%u 255 SET u8 #%u 3", i * 7, 29000 + i * 100);
+    assert_in_range(redo_of(log, 0)->dirty_size, 20, 20 * 200);
+    net_kill(log.net, log.owners[0]);
+    assert_string_equal(command(log.net, log.owners[1], "STRLEN k"), ":30901");
+    assert_string_equal(command(log.net, log.owners[1], "BITCOUNT k"), ":201");
+    assert_string_equal(command(log.net, log.owners[1], "BITPOS k 1 29901"), ":239993");
     net_delete(log.net);
 }
 
