@@ -51,7 +51,8 @@ LIBRARIES = Path(os.environ.get("REDIS_ROOM", f"{BUILD}/interop/redis")).resolve
 SLOW_SYNC = Path(os.environ.get("SLOW_SYNC", f"{BUILD}/bench/slow_sync.so")).resolve()
 SYNC_MS = 5  # the delay of queues/slow_sync.c
 SMALL = 10_000
-LARGE_VALUE = "@" + os.urandom(25_000).hex() + "@"  # both ends differ each time
+# It differs throughout each time, because the log records only the changed parts of a string.
+LARGE_VALUE = "".join("@" + os.urandom(19).hex() for _ in range(1000))
 QUEUE_DB, CACHE_DB, SCAN_DB, COMMAND_DB = 1, 2, 3, 4
 TRIAL_COUNT = 4000  # requests that show how many fit into SECONDS
 FAILOVERS, FAILOVER_MB = 3, int(os.environ.get("FAILOVER_MB", 1000))
