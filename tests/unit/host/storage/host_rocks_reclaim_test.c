@@ -232,16 +232,15 @@ TEST(test_a_pass_is_due_when_it_frees_enough)
 
 TEST(test_a_pass_waits_while_new_data_replaces_the_deleted)
 {
-    struct host_reclaim_state state = {
-        .deleted = 200 * MIB, .size = 1000 * MIB, .inflow = 10 * MIB};
+    struct host_reclaim_state seen = {.deleted = 200 * MIB, .size = 1000 * MIB, .inflow = 10 * MIB};
 
-    assert_false(host_rocks_reclaim_is_due(&state));
-    state.inflow = MIB;
-    assert_true(host_rocks_reclaim_is_due(&state));
-    state.inflow = 100 * MIB;
-    state.deleted = 400 * MIB;
-    assert_true(host_rocks_reclaim_is_due(&state));
-    state.deleted = 0;
-    state.purges = 1;
-    assert_true(host_rocks_reclaim_is_due(&state));
+    assert_false(host_rocks_reclaim_is_due(&seen));
+    seen.inflow = MIB;
+    assert_true(host_rocks_reclaim_is_due(&seen));
+    seen.inflow = 100 * MIB;
+    seen.deleted = 400 * MIB;
+    assert_true(host_rocks_reclaim_is_due(&seen));
+    seen.deleted = 0;
+    seen.purges = 1;
+    assert_true(host_rocks_reclaim_is_due(&seen));
 }
