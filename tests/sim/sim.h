@@ -136,6 +136,7 @@ struct sim_disk {
     bool is_failed;    /* a sync failed: nothing is written before it is reopened */
     uint64_t capacity; /* bytes for keys and values; 0: unlimited */
     uint64_t boot_counter;
+    instant retried_by;        /* when the peer has repeated the last write that found no space */
     uint64_t incarnation_seen; /* highest own on the disk since it was wiped: M3 */
     uint64_t incarnation_used; /* highest ever: M6 */
 };

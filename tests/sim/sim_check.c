@@ -339,7 +339,7 @@ static void check_view(struct sim *sim, struct sim_node *viewer, struct sim_node
                  (unsigned long long)viewer->disk.incarnation_seen,
                  (unsigned long long)incarnation);
     if (viewer == subject && incarnation > viewer->disk.incarnation_seen && !viewer->disk.first &&
-        node_is_booted(viewer->node) && sim_disk_level(viewer) != SPACE_EXHAUSTED)
+        node_is_booted(viewer->node) && viewer->stepped >= viewer->disk.retried_by)
         viewer->disk.incarnation_seen = incarnation;
     if (incarnation > subject->disk.incarnation_used && subject->node && viewer != subject &&
         incarnation > node_member_incarnation(subject->node, &subject->identity.id))

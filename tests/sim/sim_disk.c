@@ -221,6 +221,8 @@ void sim_disk_synced(struct sim *sim, struct sim_node *peer, const struct sim_ev
     is_refused = !peer->disk.is_failed && !disk_has_space(peer, batch);
     is_failed = peer->disk.is_failed || (!is_refused && sim->is_faulty &&
                                          prng_chance(&sim->rng, sim->plan.sync_fail, 1000000));
+    if (is_refused)
+        peer->disk.retried_by = sim->now + INSTANT_S(2); /* it tries every second, by its clock */
     for (struct sim_batch *later = batch->next; is_refused && later; later = later->next)
         later->follows_refusal = true;
     peer->disk.first = batch->next;
