@@ -99,8 +99,13 @@ enum status host_rocks_add(struct host_rocks *rocks, struct store_row row)
     return status;
 }
 
+static bool rocks_is_retained(const struct store_row *row)
+{
+    return row->family == STORE_OBJ && store_key_is_version(row->key);
+}
+
 /* Adds rows to the batch. Their entries of the journal become one row, because each row costs an
- * insertion into a memtable. */
+ * insertion into a memtable. Retained rows come last, to take over the bodies of their heads. */
 static enum status host_rocks_batch(struct host_rocks *rocks, const struct store_row *rows,
                                     uint32_t count)
 {
@@ -109,6 +114,8 @@ static enum status host_rocks_batch(struct host_rocks *rocks, const struct store
     enum status status = STATUS_OK;
 
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
+        if (rocks_is_retained(&rows[i]))
+            continue;
         if (rows[i].family != STORE_JOURNAL || rows[i].is_delete)
             status = host_rocks_add(rocks, rows[i]);
         else if (buffer_append(&journal, rows[i].value.data, rows[i].value.size))
@@ -116,6 +123,9 @@ static enum status host_rocks_batch(struct host_rocks *rocks, const struct store
         else
             status = STATUS_MEMORY;
     }
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
+        if (rocks_is_retained(&rows[i]))
+            status = host_rocks_add(rocks, rows[i]);
     if (journal_key.size > 0)
         rocks_put(rocks, STORE_JOURNAL, journal_key, buffer_slice(&journal));
     return status;

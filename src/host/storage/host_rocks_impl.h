@@ -55,12 +55,13 @@ struct host_ledger {
     struct host_volume_writer writer;
     struct host_punch punch;
     /* Of the batch that is being built: */
-    struct map changed;  /* row key -> struct ledger_body */
-    struct buffer freed; /* encoded extents */
+    struct map changed;     /* row key -> struct ledger_body */
+    struct buffer replaced; /* of struct ledger_body: those that no row has any more */
+    struct buffer freed;    /* their encoded extents, once the batch is complete */
 };
 
 struct host_rewrite {
-    uint32_t volume;      /* that is being rewritten; 0: none */
+    _Atomic uint32_t volume; /* that is being rewritten; 0: none */
     struct blob *scanned; /* the last key of the ledger that was read; NULL: the scan has ended */
     struct buffer bodies; /* of struct rewrite_body: those that are left to move */
 };

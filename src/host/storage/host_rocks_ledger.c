@@ -148,7 +148,7 @@ enum status host_ledger_open(struct host_rocks *rocks, char *detail)
     struct host_ledger *ledger = &rocks->ledger;
     enum status status = host_punch_start(&ledger->punch, rocks->database);
 
-    ledger->volumes.max = ledger->freed.max = SIZE_MAX / 2;
+    ledger->volumes.max = ledger->replaced.max = ledger->freed.max = SIZE_MAX / 2;
     map_init(&ledger->changed, UINT32_MAX, (const uint8_t[HASH_SEED_SIZE]){0});
     if (status == STATUS_OK)
         status = ledger_load_kind(rocks, 'v', ledger_load_volume);
@@ -194,7 +194,7 @@ static void ledger_forget_changes(struct host_ledger *ledger)
     while ((at = map_next(&ledger->changed, at, NULL, &body)))
         free(body);
     map_close(&ledger->changed);
-    ledger->freed.size = 0;
+    ledger->replaced.size = ledger->freed.size = 0;
 }
 
 void host_ledger_close(struct host_rocks *rocks)
@@ -206,6 +206,7 @@ void host_ledger_close(struct host_rocks *rocks)
     host_volume_close(&ledger->writer);
     ledger_forget_changes(ledger);
     buffer_close(&ledger->volumes);
+    buffer_close(&ledger->replaced);
     buffer_close(&ledger->freed);
     ledger->used = ledger->last_freed = 0;
 }
@@ -250,6 +251,26 @@ static bool ledger_is_stored(const struct host_rocks *rocks, const struct ledger
 
     free(stored);
     return is_equal;
+}
+
+/* Takes over an equal body that the batch has replaced. The rewriting of a volume would not notice
+ * that one of its bodies belongs to another row now. */
+static bool ledger_take_over(struct host_rocks *rocks, struct slice body, struct ledger_body *new)
+{
+    struct buffer *replaced = &rocks->ledger.replaced;
+    struct ledger_body *all = (struct ledger_body *)(void *)replaced->data;
+    size_t count = replaced->size / sizeof *all;
+
+    array_each (struct ledger_body, old, all, count) {
+        if (old->extent.volume == rocks->rewrite.volume ||
+            !ledger_is_stored(rocks, old, body, new->hash))
+            continue;
+        *new = *old;
+        *old = all[count - 1];
+        replaced->size -= sizeof *all;
+        return true;
+    }
+    return false;
 }
 
 static uint32_t ledger_limit(const struct host_rocks *rocks)
@@ -300,7 +321,7 @@ static enum status ledger_store(struct host_rocks *rocks, struct slice body,
     return STATUS_OK;
 }
 
-static void ledger_replace(struct host_rocks *rocks, struct slice row_key, struct host_extent old,
+static void ledger_replace(struct host_rocks *rocks, struct slice row_key, struct ledger_body old,
                            struct ledger_body body)
 {
     struct ledger_body *changed = map_get(&rocks->ledger.changed, row_key);
@@ -310,11 +331,8 @@ static void ledger_replace(struct host_rocks *rocks, struct slice row_key, struc
                      map_put(&rocks->ledger.changed, row_key, changed) != STATUS_OK))
         ensure_unreachable();
     *changed = body;
-    if (old.size > 0) {
-        host_extent_write(&out, old);
-        ledger_append(&rocks->ledger.freed, out.data, out.size);
-        out.size = 0;
-    }
+    if (old.extent.size > 0)
+        ledger_append(&rocks->ledger.replaced, &old, sizeof old);
     if (body.extent.size > 0) {
         host_extent_write(&out, body.extent);
         write_u64(&out, body.hash);
@@ -333,11 +351,11 @@ enum status host_ledger_set(struct host_rocks *rocks, struct slice row_key, stru
     if (status != STATUS_OK ||
         (body.size > 0 ? ledger_is_stored(rocks, &old, body, new.hash) : old.extent.size == 0))
         return status;
-    if (body.size > 0)
+    if (body.size > 0 && !ledger_take_over(rocks, body, &new))
         status = ledger_store(rocks, body, &new.extent);
     *extent = new.extent;
     if (status == STATUS_OK)
-        ledger_replace(rocks, row_key, old.extent, new);
+        ledger_replace(rocks, row_key, old, new);
     return status;
 }
 
@@ -358,7 +376,7 @@ enum status host_ledger_move(struct host_rocks *rocks, struct slice row_key, str
     if (status == STATUS_OK)
         status = ledger_store(rocks, body, extent);
     if (status == STATUS_OK)
-        ledger_replace(rocks, row_key, old.extent, (struct ledger_body){*extent, old.hash});
+        ledger_replace(rocks, row_key, old, (struct ledger_body){*extent, old.hash});
     return status;
 }
 
@@ -438,6 +456,13 @@ enum status host_ledger_prepare(struct host_rocks *rocks)
     if (ledger_count(ledger) == 0)
         return STATUS_OK;
     ledger_take_punched(rocks);
+    array_each (const struct ledger_body, old, (struct ledger_body *)(void *)ledger->replaced.data,
+                ledger->replaced.size / sizeof(struct ledger_body)) {
+        struct writer out = writer_local(HOST_EXTENT_SIZE);
+
+        host_extent_write(&out, old->extent);
+        ledger_append(&ledger->freed, out.data, out.size);
+    }
     if (ledger->freed.size > 0)
         ledger_put_freed(rocks, ledger->last_freed + 1, buffer_slice(&ledger->freed));
     for (size_t i = 0; i < ledger_count(ledger); i++) {

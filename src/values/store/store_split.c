@@ -5,16 +5,20 @@
 #include "crdt.h"
 #include "ensure.h"
 
-/* The tail of a log and the chunks of collections are soon replaced. They often never leave the
+#define LOG_BODY_MIN (512u << 10) /* bytes, which cost more to copy than a second sync does */
+
+/* The rows of a log and the chunks of collections are soon replaced. They often never leave the
  * engine's memory, and a second sync would delay every commit of a queue. */
-static bool split_is_lasting(struct slice row_key)
+static bool split_is_useful(struct slice row_key, size_t size)
 {
     struct slice ns, name;
     uint64_t prefix;
 
-    return store_key_split(row_key, &prefix, &ns, &name) == STATUS_OK &&
-           !slice_equal(ns, slice_text(LOG_NAMESPACE)) &&
-           (!store_name_is_element(name) || store_name_is_version(name));
+    if (store_key_split(row_key, &prefix, &ns, &name) != STATUS_OK)
+        return false;
+    return slice_equal(ns, slice_text(LOG_NAMESPACE))
+               ? size >= LOG_BODY_MIN
+               : !store_name_is_element(name) || store_name_is_version(name);
 }
 
 /* Only plain values are opaque to garbage collection and to the other readers of metadata. */
@@ -33,18 +37,31 @@ static struct slice split_find_bodies(const struct crdt_object *object)
     return first ? slice_of(first, (size_t)(end - first)) : SLICE_NONE;
 }
 
+/* A retained row holds a whole object. Its body is that of the object, so that it equals the body
+ * of the row which it replaces. */
+static struct slice split_unwrap(struct slice body)
+{
+    struct crdt_object object;
+    struct slice inner =
+        crdt_object_decode(body, &object) == STATUS_OK ? split_find_bodies(&object) : SLICE_NONE;
+
+    return inner.size >= STORE_BODY_MIN ? inner : body;
+}
+
 struct blob *store_record_split(struct slice row_key, struct slice record, struct slice *body)
 {
     struct crdt_object object;
     struct writer out;
     struct blob *head;
 
-    if (record.size <= STORE_RECORD_HEADER || !split_is_lasting(row_key) ||
+    if (record.size <= STORE_RECORD_HEADER || !split_is_useful(row_key, record.size) ||
         crdt_object_decode(
             slice_of(record.data + STORE_RECORD_HEADER, record.size - STORE_RECORD_HEADER),
             &object) != STATUS_OK)
         return NULL;
     *body = split_find_bodies(&object);
+    if (object.value_count == 1 && store_key_is_version(row_key))
+        *body = split_unwrap(*body);
     crdt_object_strip(&object);
     head = body->size > 0 ? store_record_new(crdt_object_size(&object), &out) : NULL;
     if (!head)

@@ -237,6 +237,86 @@ TEST(test_a_rewrite_frees_space_at_each_step_and_keeps_a_newer_value)
     end();
 }
 
+/* Returns the record that retains a version of row 1. */
+static struct blob *retained_record(struct slice row_key, uint64_t seed)
+{
+    static struct crdt_object object;
+    struct blob *head = bodies_record(key_of(1), 1, seed, SIZE), *record;
+    struct crdt_value value = {.kind = CRDT_VALUE};
+    struct writer out;
+
+    assert_int_equal(store_record_open(STORE_OBJ, key_of(1), blob_slice(head), &value.body),
+                     STATUS_OK);
+    crdt_object_clear(&object);
+    assert_int_equal(crdt_object_write(&object, NULL, 1, 1, &value), STATUS_OK);
+    record = store_record_new(crdt_object_size(&object), &out);
+    assert_int_equal(crdt_object_encode(&object, &out), STATUS_OK);
+    store_record_seal(STORE_OBJ, row_key, record);
+    blob_drop(&head);
+    return record;
+}
+
+/* Replaces row 1 by a small one and retains it, in the order of the core. Then checks the retained
+ * row after `settle` and a restart, and that deleting it frees its body. */
+static void retain_and_check(void (*settle)(void))
+{
+    static const uint8_t name[] = {'k', 'e', 'y', 0, STORE_PATH_VERSION, 1};
+    uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct slice key =
+        store_key_obj(UINT64_C(1) << 40, slice_text("ns"), slice_of(name, sizeof name), buffer);
+    struct blob *old = retained_record(key, 1), *new = bodies_record(key_of(1), 2, 2, 100);
+    struct store_row rows[] = {{.family = STORE_OBJ, .key = key, .value = blob_slice(old)},
+                               {.family = STORE_OBJ, .key = key_of(1), .value = blob_slice(new)}};
+    struct store_pin pin;
+
+    assert_int_equal(store.apply(store.context, rows, 2), STATUS_OK);
+    settle();
+    assert_false(reopen());
+    assert_int_equal(store.get(store.context, STORE_OBJ, key, &pin), STATUS_OK);
+    assert_true(slice_equal(pin.value, blob_slice(old)));
+    store.release(store.context, &pin);
+    rows[0].is_delete = true;
+    assert_int_equal(store.apply(store.context, rows, 1), STATUS_OK);
+    assert_true(bodies_await(directory, 0));
+    blob_drop(&old);
+    blob_drop(&new);
+}
+
+static void expect_one_body(void)
+{
+    assert_int_equal(rocks->ledger.writer.size, SIZE);
+    assert_int_equal(rocks->ledger.last_freed, 0);
+}
+
+TEST(test_a_retained_row_takes_over_the_body_of_its_head)
+{
+    begin();
+    put(1, 1, 1, SIZE);
+    retain_and_check(expect_one_body);
+    end();
+}
+
+static void finish_rewrite(void)
+{
+    while (rocks->rewrite.volume != 0)
+        assert_true(host_rewrite_step(rocks));
+}
+
+TEST(test_no_body_is_taken_over_in_a_volume_that_is_being_rewritten)
+{
+    begin();
+    rewrite_by_hand();
+    put(0, 0, 0, 0);
+    put(2, 0, 0, 0);
+    put(3, 0, 0, 0);
+    await_freed(2 * SIZE);
+    assert_true(host_rewrite_step(rocks) && host_rewrite_step(rocks)); /* choose, and scan */
+    assert_int_equal(rocks->rewrite.volume, 1);
+    put(4, 0, 0, 0);
+    retain_and_check(finish_rewrite);
+    end();
+}
+
 /* A seccomp filter applies to one thread. */
 static void *punch_without_holes(void *status)
 {
