@@ -88,6 +88,7 @@ static void replica_put(struct node *node, uint64_t peer, uint64_t request,
     task->op.ns = put->ns;
     task->op.key = put->key;
     task->op.kv.body = put->object;
+    task->op.kv.meta = put->skipped;
     task->deadline = INSTANT_NEVER;
     task->origin = peer;
     task->request = request;

@@ -205,8 +205,10 @@ bool node_log_delays(struct node *node, uint64_t to, const struct frame *head,
 
 /* --- node_log_install.c */
 
-/* Starts to install the chosen entry of a tail that `task` is writing. */
-void node_log_install(struct node *node, const struct node_task *task, struct slice tail);
+/* Starts to install the chosen entry of a tail that `task` is writing in place of `old`. A TASK_PUT
+ * has the field `skipped` of its message in op.kv.meta. */
+void node_log_install(struct node *node, const struct node_task *task, struct slice old,
+                      struct slice tail);
 /* Returns true if a finished write is that of a tail. Its task then continues with
  * node_task_stored when the rows are installed too. */
 bool node_log_tail_stored(struct node *node, uint64_t task, enum status status);

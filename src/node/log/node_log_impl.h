@@ -175,7 +175,6 @@ struct node_log {
     } stored; /* the latest tail that this peer has stored or queued; 0: not known yet */
     /* node_log_delay.c */
     struct list delayed;
-    size_t delayed_size;
     instant delayed_until, send_at; /* the second is earlier while a round is running */
     uint64_t quorum_us;             /* a moving average of the time to a write quorum */
     uint64_t fast[ROUTE_MAX];       /* the other owners in the last write quorum */

@@ -144,11 +144,29 @@ static void install_run(struct node *node, struct log_install *install)
         install_finish(node, install);
 }
 
-void node_log_install(struct node *node, const struct node_task *task, struct slice bytes)
+/* Returns the entries of the tails that the sequencer has skipped. Garbage collection may have
+ * dropped the rows of an entry that has left the stored tail, and they must not return. */
+static struct slice install_skipped(const struct node *node, const struct node_task *task,
+                                    struct slice old)
 {
+    struct reader in = reader_over(task->kind == TASK_PUT ? task->op.kv.meta : SLICE_NONE);
+    uint64_t stable = read_u64(&in);
+    struct log_tail tail;
+
+    return !in.is_bad && node_log_tail_open(node, task->op.key, old, &tail) && tail.id != 0 &&
+                   tail.stable <= stable
+               ? read_slice(&in, reader_left(&in))
+               : SLICE_NONE;
+}
+
+void node_log_install(struct node *node, const struct node_task *task, struct slice old,
+                      struct slice bytes)
+{
+    struct slice skipped = install_skipped(node, task, old);
     struct node_log *log = node_log_of(node, task->op.key);
     struct log_install *install = calloc(1, sizeof(*install));
     struct log_tail tail;
+    struct writer out;
 
     ensure(log && install);
     *install = (struct log_install){.log = log,
@@ -160,7 +178,12 @@ void node_log_install(struct node *node, const struct node_task *task, struct sl
         install->status = STATUS_BAD;
     install->id = tail.id;
     install->stable = install->status == STATUS_OK ? tail.stable : 0;
-    install->entry = blob_keep(tail.chosen);
+    install->entry = blob_new(skipped.size + tail.chosen.size);
+    ensure(install->entry);
+    out = writer_over(install->entry->data, install->entry->size);
+    write_slice(&out, tail.id != 0 ? skipped : SLICE_NONE);
+    write_slice(&out, tail.chosen);
+    install->entry->size = out.size;
     install->rows = reader_over(blob_slice(install->entry));
     list_push_back(&node->state.logs->installs, &install->in_installs);
     install_run(node, install);

@@ -125,11 +125,12 @@ static enum status acceptor_may_accept(struct node *node, struct node_task *task
 enum status node_strong_accept(struct node *node, struct node_task *task, struct slice bytes,
                                const struct hash16 *before)
 {
+    struct slice old = node->object_a.value_count > 0 ? node->object_a.values[0].body : SLICE_NONE;
     struct slice body = node->object_b.value_count > 0 ? node->object_b.values[0].body : SLICE_NONE;
     enum status status = node_write_object(node, task, bytes, &node->object_b, before);
 
     if (status == STATUS_OK && node_op_is_of_log(&task->op))
-        node_log_install(node, task, body);
+        node_log_install(node, task, old, body);
     return status;
 }
 
@@ -163,7 +164,7 @@ static void acceptor_accept(struct node *node, struct node_task *task, enum stat
         status = node_strong_accept(node, task, object, &before);
     }
     if (!task->memory) /* these slices are valid only during this event */
-        task->op.ns = task->op.key = task->op.kv.body = SLICE_NONE;
+        task->op.ns = task->op.key = task->op.kv.body = task->op.kv.meta = SLICE_NONE;
     if (status != STATUS_OK)
         node_replica_stored(node, task, status);
 }

@@ -1,4 +1,5 @@
 /* node_log_install_test.c: every replica gets the rows of the log, and can collect them. */
+#include "gc_net.h"
 #include "log_net.h"
 
 static char text[4000];
@@ -41,6 +42,84 @@ TEST(test_a_replica_without_the_base_reads_it_from_a_quorum)
     (void)log_barrier(log.net, log.owners[0]);
     assert_true(log_stores(log.net, log.owners[2], text));
     net_delete(log.net);
+}
+
+TEST(test_the_slowest_owner_installs_the_entries_of_skipped_tails)
+{
+    struct log_net log = log_net(3);
+    struct op other = strong_op(OP_PUT, "v");
+    const struct node_log *sequencer;
+    uint64_t messages;
+    unsigned slow;
+
+    other.key = slice_text("other");
+    for (unsigned i = 0; i < 2; i++)
+        assert_int_equal(net_do(log.net, log.owners[0], &other)->status, STATUS_OK);
+    net_run(log.net, 500);
+    sequencer = node_log_find(log.net->peers[log.owners[0]].node, slice_text(LOCKS));
+    slow = log.owners[sequencer->fast[0] == gc_id(log.net, log.owners[1]) ? 2 : 1];
+    messages = net_metric(log.net, slow, METRIC_MESH_MESSAGES_IN);
+    assert_int_equal(strong_do(log.net, log.owners[0], OP_PUT, "skipped")->status, STATUS_OK);
+    for (unsigned i = 0; i < 4; i++)
+        assert_int_equal(net_do(log.net, log.owners[0], &other)->status, STATUS_OK);
+    assert_false(log_stores(log.net, slow, "skipped"));
+    net_run(log.net, 40);
+    assert_true(log_stores(log.net, slow, "skipped"));
+    assert_in_range(net_metric(log.net, slow, METRIC_MESH_MESSAGES_IN) - messages, 1, 3);
+    net_delete(log.net);
+}
+
+/* Returns a copy of a peer's committed row. */
+static struct blob *copy_row(struct net *net, unsigned peer, const char *ns, const char *name)
+{
+    const struct store ports = store_memory_ports(net->peers[peer].memory);
+    uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct slice row,
+        key = node_row_key(net->peers[peer].node, slice_text(ns), slice_text(name), buffer);
+    struct store_pin pin = {0};
+    struct blob *copy;
+
+    assert_int_equal(ports.get(ports.context, STORE_OBJ, key, &pin), STATUS_OK);
+    assert_int_equal(store_record_open(STORE_OBJ, key, pin.value, &row), STATUS_OK);
+    copy = blob_keep(row);
+    ports.release(ports.context, &pin);
+    return copy;
+}
+
+TEST(test_a_skipped_entry_that_has_left_the_stored_tail_is_not_installed)
+{
+    for (unsigned has_left = 0; has_left < 2; has_left++) {
+        struct log_net log = log_net(3);
+        unsigned peer = log.owners[1];
+        struct node *node = log.net->peers[peer].node;
+        struct writer out = writer_over(text, sizeof text);
+        struct op other = strong_op(OP_PUT, "v");
+        struct message put = {.kind = MESSAGE_PUT_OBJ};
+        struct blob *row, *tail;
+
+        other.key = slice_text("other");
+        assert_int_equal(net_do(log.net, log.owners[0], &other)->status, STATUS_OK);
+        net_run(log.net, 500);
+        row = copy_row(log.net, peer, LOCKS, "other");
+        tail = copy_row(log.net, peer, LOG_NAMESPACE, LOCKS);
+        write_u64(&out, node_log_find(node, other.ns)->stable - has_left);
+        write_sized16(&out, slice_text("k"));
+        write_u64(&out, node_log_inspect(blob_slice(row)).version);
+        write_u64(&out, 0);
+        write_u32(&out, 0);
+        write_sized32(&out, blob_slice(row));
+        put.put_obj = (struct message_put_obj){.layout = node_layout(node),
+                                               .ns = slice_text(LOG_NAMESPACE),
+                                               .key = other.ns,
+                                               .object = blob_slice(tail),
+                                               .skipped = writer_done(&out)};
+        gc_hand(log.net, peer, log.owners[0], &put);
+        net_run(log.net, 20);
+        assert_int_equal(log_stores(log.net, peer, "v"), !has_left);
+        blob_drop(&row);
+        blob_drop(&tail);
+        net_delete(log.net);
+    }
 }
 
 TEST(test_the_last_entry_of_a_dead_sequencer_is_installed)
