@@ -200,6 +200,7 @@ struct edge_config {
     edge_distance_to *distance;  /* NULL: all peers are equally far */
     edge_ns_test *ordered;       /* the namespace is strong; NULL: none is */
     edge_ns_test *together;      /* it has placement=together; NULL: none has */
+    edge_ns_test *reads_one;     /* it has consistency=one; NULL: none has */
     edge_ns_test *awaited;       /* it is about to become strong (resp.conflict); NULL: never */
     edge_ns_test *full;          /* its quota has no space for another key; NULL: never */
     edge_bucket_of *bucket;      /* NULL: no namespace is a bucket */

@@ -121,6 +121,8 @@ bool node_is_ordered(const struct node *node, struct slice ns);
 enum bucket_mark node_bucket_mark(const struct node *node, struct slice ns);
 /* node_is_together returns whether a namespace has placement=together. */
 bool node_is_together(const struct node *node, struct slice ns);
+/* node_reads_one returns whether a namespace has consistency=one. */
+bool node_reads_one(const struct node *node, struct slice ns);
 /* node_may_store returns false if this peer certainly holds no key of a namespace. */
 bool node_may_store(const struct node *node, struct slice ns);
 /* node_is_unused returns whether this peer has no row and knows no other member. Its first row

@@ -296,6 +296,11 @@ static bool host_is_together(void *context, struct slice ns)
     return node_is_together(host_node(context), ns);
 }
 
+static bool host_reads_one(void *context, struct slice ns)
+{
+    return node_reads_one(host_node(context), ns);
+}
+
 static bool host_is_out_of_quota(void *context, struct slice ns)
 {
     return node_is_out_of_quota(host_node(context), ns);
@@ -346,6 +351,7 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .distance = host_distance_to,
         .ordered = host_is_ordered,
         .together = host_is_together,
+        .reads_one = host_reads_one,
         .bucket = host_bucket_mark,
         .full = host_is_out_of_quota,
         .quota = host_quota_of,

@@ -53,6 +53,13 @@ static enum bucket_mark conn_bucket_mark(void *context, struct slice ns)
     return node_bucket_mark(peer->node, ns);
 }
 
+static bool conn_reads_one(void *context, struct slice ns)
+{
+    const struct sim_node *peer = context;
+
+    return node_reads_one(peer->node, ns);
+}
+
 static bool conn_is_together(void *context, struct slice ns)
 {
     const struct sim_node *peer = context;
@@ -135,6 +142,7 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
                                      .pipeline_max = PIPELINE_MAX,
                                      .ordered = conn_is_ordered,
                                      .together = conn_is_together,
+                                     .reads_one = conn_reads_one,
                                      .bucket = conn_bucket_mark,
 
                                      .awaited = conn_is_awaited,

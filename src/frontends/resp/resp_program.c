@@ -32,9 +32,19 @@ void resp_program_close(struct resp *resp)
     resp->program = NULL;
 }
 
+/* Returns whether the sequencer must answer a command. A GET may be a read of one replica. */
+static bool program_needs_log(const struct resp_call *call)
+{
+    const struct edge_config *config = &call->conn->edge->config;
+
+    if (call->command->render != resp_value)
+        return resp_is_edit(call);
+    return !config->reads_one || !config->reads_one(config->context, resp_ns(call->resp));
+}
+
 /* Commands that need no program form one if there are several, or if their client has NOLOOP. So
- * does each command of a `together` namespace, because only programs change keys in place, and can
- * have replies that are too large for a message. */
+ * does each command of a `together` namespace, because only programs change keys in place, share
+ * requests, and can have replies that are too large for a message. */
 bool resp_program_open(struct resp_call *first)
 {
     struct resp *resp = first->resp;
@@ -48,8 +58,8 @@ bool resp_program_open(struct resp_call *first)
                       resp_peer(first->conn->edge)->was_isolated;
     bool is_alone = is_avoided || resp->is_declined || resp->track;
     bool is_multi = command->render == resp_multi && resp->multi == MULTI_NONE;
-    bool is_local = resp->is_declined || !resp_is_together(first);
-    bool is_single = resp_is_together(first) && !is_avoided && resp_is_edit(first);
+    bool is_together = resp_is_together(first), is_local = resp->is_declined || !is_together;
+    bool is_single = is_together && !is_avoided && program_needs_log(first);
     bool is_wanted = resp_is_noloop(resp) || is_single
                          ? !is_avoided && command->width > 0
                          : !is_alone && edge_conn_unread(first->conn).size > 0 &&

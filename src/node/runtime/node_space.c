@@ -100,6 +100,14 @@ enum bucket_mark node_bucket_mark(const struct node *node, struct slice ns)
                : BUCKET_NO;
 }
 
+bool node_reads_one(const struct node *node, struct slice ns)
+{
+    struct space_settings settings;
+
+    node_space_settings(node, ns, &settings);
+    return settings.consistency == CONSISTENCY_ONE;
+}
+
 bool node_is_together(const struct node *node, struct slice ns)
 {
     return node_space_is_together(node, ns);

@@ -44,6 +44,17 @@ TEST(test_a_pipeline_of_commands_scripts_and_blocks_is_one_op)
     assert_int_equal(stats_of(owner, "incr")->received, 5);
     assert_int_equal(stats_of(owner, "exec")->received, 1);
     assert_int_equal(owner->programs, 2);
+    owner_close(owner);
+}
+
+TEST(test_GET_is_a_program_unless_one_replica_may_answer)
+{
+    struct owner *owner = owner_open_together();
+
+    assert_pipeline(owner, "SET k v", "+OK\r\n", 1);
+    assert_pipeline(owner, "GET k", "$1\r\nv\r\n", 1);
+    assert_int_equal(owner->programs, 2);
+    owner->client.edge->config.reads_one = client_is_ordered;
     assert_pipeline(owner, "GET k", "$1\r\nv\r\n", 1);
     assert_int_equal(owner->programs, 2);
     owner_close(owner);
