@@ -83,6 +83,8 @@ void node_past_begin(struct node *node, struct node_task *task)
     }
     task->past->rows.max = task->past->results.max = LIST_BYTES_MAX * 8u;
     task->past->after.max = STORE_KEY_SIZE_MAX;
+    if (task->op.kind == OP_SCAN && task->op.scan.has_barrier)
+        task->barrier.reach = BARRIER_ALL;
     node_task_go(task, STEP_GROUP);
     if (task->op.kind == OP_PURGE)
         node_purge_begin(node, task);

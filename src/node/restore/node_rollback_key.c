@@ -400,12 +400,17 @@ static bool key_past_read(struct flow *flow, const struct result *result)
     return key_compare(key, item->head, key_rewrites(key, item));
 }
 
+/* The first attempt on a listed key relies on the barrier of the listing. If a client has changed
+ * the key since, the write fails its condition. */
 static bool key_read_past(struct rollback_key *key)
 {
     struct op *op = rollback_key_op(key, OP_SCAN, key_past_read);
 
     op->at = key->at;
-    op->scan = (struct op_scan){.is_single_row = true, .with_absent = true};
+    op->scan = (struct op_scan){.is_single_row = true,
+                                .with_absent = true,
+                                .has_barrier = key->request->key.size == 0 && key->conflicts == 0 &&
+                                               !key->has_written};
     return true;
 }
 
