@@ -85,7 +85,7 @@ static struct node_batch *batch_for(struct node *node, const struct op *op,
         batch_free(made);
         return NULL;
     }
-    made->id = TICKET_OWN_BATCH | ++all->serial;
+    made->id = TICKET_OF(OWN_BATCH) | ++all->serial;
     made->head_size = command->head.size;
     made->writes = command->writes;
     all->open_count++;
@@ -203,11 +203,11 @@ static void batch_finish(struct node *node, struct node_batch *batch, const stru
 bool node_batch_drive(struct node *node, node_program_start *start)
 {
     struct node_batches *all = node->state.batches;
-    const struct node_own_reply *reply = node->batch_replies;
+    const struct node_own_reply *reply = node->own_replies[OWN_BATCH];
 
     if (!reply && !all->is_due)
         return false;
-    for (node->batch_replies = NULL; reply; reply = reply->next)
+    for (node->own_replies[OWN_BATCH] = NULL; reply; reply = reply->next)
         list_each (struct node_batch, batch, &all->sent, in_batches)
             if (batch->id == reply->id) {
                 batch_finish(node, batch, reply->result, start);

@@ -138,7 +138,7 @@ static void program_send(struct node *node, struct node_program *program,
     program->requests[index] = *request;
     program->in_flight++;
     op.ns = effects_copy(node->fx, op.ns);
-    start(node, &op, TICKET_OWN_PROGRAM | (ticket)program->slot << 8 | index);
+    start(node, &op, TICKET_OF(OWN_PROGRAM) | (ticket)program->slot << 8 | index);
 }
 
 /* Sends what the program waits for, as far as tasks are free. Returns whether it waits. */
@@ -477,10 +477,10 @@ static void program_advance(struct node *node, struct node_program *program,
 bool node_program_drive(struct node *node, node_program_start *start)
 {
     struct node_programs *all = node->state.programs;
-    const struct node_own_reply *reply = node->program_replies;
+    const struct node_own_reply *reply = node->own_replies[OWN_PROGRAM];
     struct list ready;
 
-    node->program_replies = NULL;
+    node->own_replies[OWN_PROGRAM] = NULL;
     if (!all || (!reply && list_is_empty(&all->ready)))
         return false;
     for (; reply; reply = reply->next)

@@ -228,7 +228,7 @@ static bool run_needs_hold(const struct rollback_run *run)
 static void run_advance(struct node *node, unsigned slot, node_rollback_start *start)
 {
     struct rollback_run *run = node->state.rollbacks->runs[slot];
-    ticket id = TICKET_OWN | slot << 8;
+    ticket id = TICKET_OF(OWN_ROLLBACK) | slot << 8;
     bool has_more;
 
     if (run_needs_hold(run))
@@ -260,9 +260,9 @@ static void run_advance(struct node *node, unsigned slot, node_rollback_start *s
 bool node_rollback_drive(struct node *node, node_rollback_start *start)
 {
     struct node_rollbacks *all = node->state.rollbacks;
-    const struct node_own_reply *reply = node->own_replies;
+    const struct node_own_reply *reply = node->own_replies[OWN_ROLLBACK];
 
-    node->own_replies = NULL;
+    node->own_replies[OWN_ROLLBACK] = NULL;
     if (!all || (!reply && !all->has_work))
         return false;
     all->has_work = false;

@@ -226,9 +226,8 @@ struct result *node_reply_client(struct node *node, const struct op *op, ticket 
     }
     if (asker >= TICKET_OWN) {
         struct node_own_reply *own = effects_alloc(node->fx, sizeof(*own));
-        struct node_own_reply **list = asker >= TICKET_OWN_BATCH     ? &node->batch_replies
-                                       : asker >= TICKET_OWN_PROGRAM ? &node->program_replies
-                                                                     : &node->own_replies;
+        struct node_own_reply **list =
+            &node->own_replies[(asker - TICKET_OWN) >> TICKET_FLOW_SHIFT];
 
         *own = (struct node_own_reply){*list, asker, result};
         *list = own;

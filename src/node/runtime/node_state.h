@@ -183,8 +183,9 @@ struct node_read {
 /* The request ids from here on belong to the node's own flows: rollbacks, programs and batches.
  * Their results are not effects, but wait in a list until the end of the step. */
 #define TICKET_OWN (UINT64_C(0xFF) << 56)
-#define TICKET_OWN_PROGRAM (TICKET_OWN | UINT64_C(1) << 55)
-#define TICKET_OWN_BATCH (TICKET_OWN_PROGRAM | UINT64_C(1) << 54)
+#define TICKET_FLOW_SHIFT 48
+#define TICKET_OF(flow) (TICKET_OWN | (ticket)(flow) << TICKET_FLOW_SHIFT)
+enum own_flow { OWN_ROLLBACK, OWN_PROGRAM, OWN_BATCH, OWN_FLOWS };
 struct node_own_reply {
     struct node_own_reply *next;
     ticket id;
@@ -208,7 +209,7 @@ struct node {
     /* the step that is running */
     struct effects *fx;
     struct node_unproved unproved;
-    struct node_own_reply *own_replies, *program_replies, *batch_replies; /* the latest first */
+    struct node_own_reply *own_replies[OWN_FLOWS]; /* the latest first */
     /* time */
     instant now, started;           /* started: when the store was first open */
     instant woke;                   /* after it last stalled; 0: it never did */
