@@ -13,13 +13,16 @@ bool edge_is_strong(const struct edge *edge, struct slice ns)
 
 int edge_database_number(const struct edge *edge, struct slice app, struct slice ns)
 {
-    for (unsigned number = 0; number <= DATABASE_LAST; number++) {
-        struct label name = app_database(app, slice_text(edge->config.resp_ns), number);
+    struct slice first = slice_text(edge->config.resp_ns);
+    unsigned number = 0;
+    struct label name;
 
-        if (slice_equal(label_slice(&name), ns))
-            return (int)number;
-    }
-    return -1;
+    if (app.size == 0 && slice_equal(ns, first))
+        return 0;
+    for (size_t i = 0; i < ns.size; i++) /* only the digits at its end count */
+        number = ns.data[i] >= '0' && ns.data[i] <= '9' ? 10 * number + ns.data[i] - '0' : 0;
+    name = app_database(app, first, number);
+    return number <= DATABASE_LAST && slice_equal(label_slice(&name), ns) ? (int)number : -1;
 }
 
 bool edge_key_is_writable(const struct edge *edge, struct slice ns, struct slice key,
