@@ -101,13 +101,14 @@ static size_t change_common(struct slice a, struct slice b, size_t limit, bool i
 }
 
 /* Returns the patches that make `new` of `old`, which is not longer. The result is empty if they
- * need more than `limit` bytes. */
-static struct slice change_patches(struct node *node, struct slice old, struct slice new,
-                                   size_t limit)
+ * need more than a quarter of the change's body. */
+static struct slice change_patches(struct node *node, const struct log_change *change,
+                                   struct slice old, struct slice new)
 {
+    size_t limit = change->body.size / 4;
     buffer_auto patches = {.max = limit};
 
-    for (size_t at = 0, end;; at = end) {
+    for (size_t at = change->kept_front, end;; at = end) {
         struct writer out;
 
         if (at < old.size)
@@ -135,7 +136,7 @@ static void change_thin_out(struct node *node, struct log_change *change, struct
 {
     struct slice patches =
         change->kind == CRDT_VALUE && change->body.size >= SPARSE_SIZE_MIN && new.size >= old.size
-            ? change_patches(node, old, new, change->body.size / 4)
+            ? change_patches(node, change, old, new)
             : SLICE_NONE;
 
     if (patches.size == 0)
