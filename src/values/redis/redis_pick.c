@@ -1,4 +1,6 @@
 /* redis_pick.c: some entries of a collection: those that a pattern fits, or by lot. */
+#include <stdlib.h>
+
 #include "glob.h"
 #include "hash.h"
 #include "redis_room.h"
@@ -11,6 +13,7 @@
 #define PAGE_LEAST 5000u
 #define PAGE_EXTRA 2000u
 #define PIECE_END 2048u        /* bytes among whose entries a call chooses its last one */
+#define SAMPLE_PART 16u        /* a larger part of the entries is sampled in one pass over all */
 #define CURSOR_OFFSET_BITS 16u /* 53 in all: some clients hold cursors in doubles */
 #define CURSOR_SIZE_BITS 8u
 #define CURSOR_HASH_BITS 29u
@@ -216,6 +219,30 @@ static void pick_tell(struct redis_call *call, const struct redis_at *at, bool h
         tell(call, at->item);
 }
 
+static int pick_compare(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+
+    return (x > y) - (x < y);
+}
+
+/* Returns `count` different ranks below `bound`, in ascending order. Duplicates are drawn again. */
+static const uint64_t *pick_ranks(const struct redis_call *call, size_t count, uint64_t bound)
+{
+    uint64_t *ranks = redis_room(call, count * sizeof *ranks), draws = 0;
+
+    for (size_t kept = 0; kept < count;) {
+        while (kept < count)
+            ranks[kept++] = redis_draw(call, draws++, bound);
+        qsort(ranks, count, sizeof *ranks, pick_compare);
+        kept = 1;
+        for (size_t i = 1; i < count; i++)
+            if (ranks[i] != ranks[kept - 1])
+                ranks[kept++] = ranks[i];
+    }
+    return ranks;
+}
+
 void redis_lot(struct redis_call *call, enum redis_type type, unsigned with,
                void (*tell)(struct redis_call *call, struct slice item))
 {
@@ -251,6 +278,16 @@ void redis_lot(struct redis_call *call, enum redis_type type, unsigned with,
     if (wanted < 0 || call->count == 2) { /* any, and some perhaps twice */
         for (int64_t i = wanted < 0 ? -wanted : 1; i > 0 && left > 0; i--) {
             at = redis_seq_nth(seq, redis_draw(call, (uint64_t)i, seq->count));
+            if (redis_seq_read(seq, &at))
+                pick_tell(call, &at, has_items, tell);
+        }
+        return;
+    }
+    if (wanted > 0 && wanted <= left / SAMPLE_PART) {
+        const uint64_t *ranks = pick_ranks(call, (size_t)wanted, seq->count);
+
+        array_each (const uint64_t, rank, ranks, (size_t)wanted) {
+            at = redis_seq_nth(seq, *rank);
             if (redis_seq_read(seq, &at))
                 pick_tell(call, &at, has_items, tell);
         }

@@ -55,6 +55,41 @@ TEST(test_by_lot)
     SAYS("EXISTS s", ":0");
 }
 
+TEST(test_a_small_sample_has_different_members_and_reads_only_their_chunks)
+{
+    static unsigned picked[320];
+    uint32_t looked;
+    char line[64];
+
+    call_new();
+    for (unsigned i = 0; i < 320; i++) {
+        snprintf(line, sizeof line, "SADD s m%03u", i);
+        SAYS(line, ":1");
+    }
+    for (uint64_t seed = 0; seed < 400; seed++) {
+        unsigned count = 0;
+        long last = -1;
+
+        call_seed(seed << 8);
+        for (const char *at = call("SRANDMEMBER s 20"); (at = strchr(at, 'm')); count++) {
+            long number = strtol(++at, NULL, 10);
+
+            assert_true(number > last);
+            picked[last = number]++;
+        }
+        assert_int_equal(count, 20);
+    }
+    for (unsigned i = 0; i < 320; i++)
+        assert_in_range(picked[i], 5, 50); /* 25 on average */
+    for (unsigned i = 0; i < 4000; i++) {
+        snprintf(line, sizeof line, "SADD s %040u", i);
+        SAYS(line, ":1");
+    }
+    looked = call_looked;
+    (void)call("SRANDMEMBER s 2");
+    assert_in_range(call_looked - looked, 1, 6);
+}
+
 TEST(test_newer_protocol)
 {
     call_new();
