@@ -3,6 +3,7 @@
 #include "redis_room.h"
 
 #define BIT_OFFSET_MAX ((INT64_C(512) << 20) * 8) /* Redis' own bound; a value has a lower one */
+#define BITS_PER_VISIT 256u                       /* as which the work of a scan counts */
 #define NO_OFFSET "ERR bit offset is not an integer or out of range"
 #define NO_BIT "ERR bit is not an integer or out of range"
 
@@ -135,12 +136,13 @@ static bool bit_read_part(struct redis_call *call, uint32_t at, struct bit_part 
     return true;
 }
 
-/* How many bits of a byte are set: neighbours are added, then pairs, then halves. */
-static int bit_sum(unsigned byte)
+/* Reads the next 64 bits of a part, if they begin at a byte. */
+static bool bit_word(struct slice text, const struct bit_part *part, uint64_t *word)
 {
-    byte = (byte & 85) + (byte >> 1 & 85);
-    byte = (byte & 51) + (byte >> 2 & 51);
-    return (int)((byte & 15) + (byte >> 4));
+    if (part->from % 8 != 0 || part->to - part->from < 64)
+        return false;
+    memcpy(word, text.data + part->from / 8, sizeof *word);
+    return true;
 }
 
 void redis_cmd_bitcount(struct redis_call *call)
@@ -152,10 +154,11 @@ void redis_cmd_bitcount(struct redis_call *call)
     if (!bit_read_part(call, 2, &part) || !redis_is(call, REDIS_STRING))
         return;
     text = bit_bytes(call, &part, &skipped);
-    while (part.from < part.to)
-        if (part.from % 8 == 0 && part.to - part.from >= 8) {
-            count += bit_sum(text.data[part.from / 8]);
-            part.from += 8;
+    call->value->visits += (uint64_t)part.to / BITS_PER_VISIT;
+    for (uint64_t word; part.from < part.to;)
+        if (bit_word(text, &part, &word)) {
+            count += __builtin_popcountll(word);
+            part.from += 64;
         } else {
             count += bit_at(text, (uint64_t)part.from++);
         }
@@ -167,7 +170,7 @@ void redis_cmd_bitpos(struct redis_call *call)
     int64_t bit, skipped;
     struct bit_part part;
     struct slice text;
-    uint8_t without;
+    uint64_t word;
 
     if (!redis_arg_integer(call, 2, &bit))
         return;
@@ -182,16 +185,13 @@ void redis_cmd_bitpos(struct redis_call *call)
         return;
     }
     text = bit_bytes(call, &part, &skipped);
-    without = bit ? 0 : 255; /* a byte that has none */
-    while (part.from < part.to)
-        if (part.from % 8 == 0 && part.to - part.from >= 8 && text.data[part.from / 8] == without) {
-            part.from += 8;
-        } else if (bit_at(text, (uint64_t)part.from) == (bit == 1)) {
-            reply_number(call, skipped + part.from);
-            return;
-        } else {
-            part.from++;
-        }
+    while (part.from < part.to && bit_at(text, (uint64_t)part.from) != (bit == 1))
+        part.from += bit_word(text, &part, &word) && word == (bit ? 0 : UINT64_MAX) ? 64 : 1;
+    call->value->visits += (uint64_t)part.from / BITS_PER_VISIT;
+    if (part.from < part.to) {
+        reply_number(call, skipped + part.from);
+        return;
+    }
     /* Without an end the text is followed by zeros. */
     reply_number(call, bit == 0 && !part.has_end && part.to > 0 ? skipped + part.to : -1);
 }

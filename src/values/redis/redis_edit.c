@@ -123,26 +123,12 @@ static void edit_if_revision(struct edit_work *work, const struct edit_step *ste
         work->answer.kind = ANSWER_STOP;
 }
 
-#define HLL_WORK 3000u /* of reading all registers of a HyperLogLog */
-
-/* Runs a command, and returns its work (script.h). */
-static uint64_t edit_measure(struct redis_call *call)
-{
-    struct slice name = call->args[0];
-
-    call->value->visits = 0;
-    redis_call_make(call);
-    if (redis_word(name, "bitcount") || redis_word(name, "bitpos"))
-        return call->value->type == REDIS_LONG_STRING ? 8 * call->value->visits
-                                                      : call->value->body.size / 16;
-    return redis_word(name, "pfcount") ? HLL_WORK : 30 + call->value->visits;
-}
+#define COMMAND_WORK 30u /* units (script.h), apart from the command's visits */
 
 static void edit_call(struct edit_work *work, const struct edit_step *step)
 {
     enum key_event event =
         (uint64_t)step->number < KEY_EVENT_COUNT ? (enum key_event)step->number : KEY_EVENT_LOST;
-    uint64_t spent;
 
     if (step->flags & EDIT_EVENT) {
         work->call.reported = &event;
@@ -152,9 +138,10 @@ static void edit_call(struct edit_work *work, const struct edit_step *step)
     }
     work->call.is_resp3 = (step->flags & EDIT_RESP3) != 0;
     redis_call_read(&work->call, step->text);
-    spent = edit_measure(&work->call);
+    work->value.visits = 0;
+    redis_call_make(&work->call);
     if (work->edit.work)
-        *work->edit.work += spent;
+        *work->edit.work += COMMAND_WORK + work->value.visits;
     work->call.reported = NULL;
     work->answer = (struct edit_answer){.kind = ANSWER_TEXT, .text = buffer_slice(&work->reply)};
 }
@@ -360,7 +347,7 @@ enum status redis_edit(struct crdt_object *object, const struct dot *dot,
         redis_change_rollback(*edit->open, work.savepoint);
     if (work.status != STATUS_OK)
         return work.status;
-    if (edit->work && work.value.is_changed)
+    if (edit->work && work.value.is_changed && work.value.body.data != work.before.body.data)
         *edit->work += work.value.body.size / 256; /* it may have been copied */
     if (edit->expired_fields && work.value.is_changed)
         *edit->expired_fields += work.value.expired_fields;

@@ -18,6 +18,7 @@
 #define HLL_SPARSE_MAX 3000u /* bytes of runs */
 #define HLL_SPARSE_RUN 32u
 #define HLL_STALE 128u
+#define HLL_VISITS 1000u /* as which the work of reading all registers counts */
 #define NO_HLL "WRONGTYPE Key is not a valid HyperLogLog string value."
 
 struct hll {
@@ -59,6 +60,19 @@ static const char *hll_error(struct slice text)
                : NO_HLL;
 }
 
+static bool hll_is_dense(struct slice text)
+{
+    return text.size == HLL_DENSE && memcmp(text.data, "HYLL", 5) == 0;
+}
+
+/* Returns the three bytes that hold a dense register and its three neighbours, as one number. */
+static uint32_t hll_group(struct slice text, uint32_t index)
+{
+    const uint8_t *at = text.data + HLL_HEAD + index / 4 * 3;
+
+    return at[0] | (uint32_t)at[1] << 8 | (uint32_t)at[2] << 16;
+}
+
 /* An empty text is no element. */
 static bool hll_read(struct hll *hll, struct slice text)
 {
@@ -72,13 +86,11 @@ static bool hll_read(struct hll *hll, struct slice text)
         return hll_read_sparse(hll, text);
     if (text.size != HLL_DENSE)
         return false;
-    for (uint32_t i = 0; i < HLL_SIZE; i++) {
-        const uint8_t *at = text.data + HLL_HEAD + i * 6 / 8;
-        uint32_t bits = *at;
+    for (uint32_t i = 0; i < HLL_SIZE; i += 4) {
+        uint32_t bits = hll_group(text, i);
+        const uint8_t runs[] = {bits & 63, bits >> 6 & 63, bits >> 12 & 63, bits >> 18 & 63};
 
-        if (i * 6 % 8 > 2)
-            bits |= (uint32_t)at[1] << 8;
-        hll->runs[i] = bits >> i * 6 % 8 & 63;
+        memcpy(hll->runs + i, runs, sizeof runs);
     }
     return true;
 }
@@ -137,6 +149,7 @@ static struct hll *hll_open(struct redis_call *call)
 
     if (!redis_is(call, REDIS_STRING))
         return NULL;
+    call->value->visits += HLL_VISITS;
     if ((call->value->type == REDIS_NONE ||
          (call->value->type == REDIS_STRING && call->value->body.size > 0)) &&
         hll_read(hll, call->value->body))
@@ -169,17 +182,36 @@ static uint64_t hll_hash(struct slice text)
     return hash ^ hash >> 47;
 }
 
-/* Tells whether an element changes something. */
+/* Returns the length of an element's run, and sets its register. */
+static uint32_t hll_run_of(struct slice element, uint32_t *index)
+{
+    uint64_t hash = hll_hash(element);
+
+    *index = hash % HLL_SIZE;
+    return (uint32_t)__builtin_ctzll(hash >> HLL_BITS | UINT64_C(1) << (64 - HLL_BITS)) + 1;
+}
+
+/* These return whether an element changes a register. The second one changes the dense string of
+ * the command, without decoding it. */
 static bool hll_add(struct hll *hll, struct slice element)
 {
-    uint64_t hash = hll_hash(element), rest = hash >> HLL_BITS | UINT64_C(1) << (64 - HLL_BITS);
-    uint8_t *run = &hll->runs[hash % HLL_SIZE];
-    unsigned length = (unsigned)__builtin_ctzll(rest) + 1;
+    uint32_t index, length = hll_run_of(element, &index);
 
-    if (length <= *run)
+    if (length <= hll->runs[index])
         return false;
-    *run = (uint8_t)length;
+    hll->runs[index] = (uint8_t)length;
     return true;
+}
+
+static bool hll_add_dense(struct redis_call *call, struct slice element)
+{
+    uint32_t index, length = hll_run_of(element, &index), shift = index % 4 * 6;
+    uint32_t old = hll_group(call->value->body, index),
+             new = (old & ~(63u << shift)) | length << shift;
+    const uint8_t bytes[] = {(uint8_t)new, (uint8_t)(new >> 8), (uint8_t)(new >> 16)};
+
+    return new > old &&
+           redis_text_write(call, HLL_HEAD + index / 4 * 3, slice_of(bytes, sizeof bytes));
 }
 
 /* --- the estimate: "New cardinality estimation algorithms for HyperLogLog sketches", O. Ertl */
@@ -216,11 +248,18 @@ static double hll_tau(double x)
 
 static int64_t hll_count(const struct hll *hll)
 {
-    uint32_t counts[64] = {0};
+    uint32_t lanes[4][64] = {0},
+             counts[64]; /* so that equal neighbours need not wait for each other */
     double size = HLL_SIZE, z;
 
-    for (uint32_t i = 0; i < HLL_SIZE; i++)
-        counts[hll->runs[i]]++;
+    for (uint32_t i = 0; i < HLL_SIZE; i += 4) {
+        lanes[0][hll->runs[i]]++;
+        lanes[1][hll->runs[i + 1]]++;
+        lanes[2][hll->runs[i + 2]]++;
+        lanes[3][hll->runs[i + 3]]++;
+    }
+    for (uint32_t i = 0; i < 64; i++)
+        counts[i] = lanes[0][i] + lanes[1][i] + lanes[2][i] + lanes[3][i];
     z = size * hll_tau((size - counts[HLL_RUN_MAX]) / size);
     for (unsigned i = HLL_RUN_MAX - 1; i >= 1; i--)
         z = (z + counts[i]) * 0.5;
@@ -233,13 +272,16 @@ static int64_t hll_count(const struct hll *hll)
 void redis_cmd_pfadd(struct redis_call *call)
 {
     bool is_new = call->value->type == REDIS_NONE, is_changed = false;
-    struct hll *hll = hll_open(call);
+    bool is_dense = call->value->type == REDIS_STRING && hll_is_dense(call->value->body);
+    struct hll *hll = is_dense ? NULL : hll_open(call);
 
-    if (!hll)
+    if (!is_dense && !hll)
         return;
     for (uint32_t i = 2; i < call->count; i++)
-        is_changed |= hll_add(hll, call->args[i]);
-    if (is_new || is_changed)
+        is_changed |= is_dense ? hll_add_dense(call, call->args[i]) : hll_add(hll, call->args[i]);
+    if (is_dense && is_changed)
+        (void)redis_text_write(call, HLL_HEAD - 1, slice_of(&(uint8_t){HLL_STALE}, 1));
+    else if (is_new || is_changed)
         hll_write(call, hll, is_changed);
     reply_number(call, is_new || is_changed);
 }
