@@ -163,6 +163,12 @@ struct value_ops {
     /* Returns the pending changes, encoded for `replay`. */
     struct slice (*changes)(const struct value_open *open);
     void (*commit)(struct value_open *open);
+    /* Lets steps change the string `body` in place, in `text`. That must outlive `*open`, and is
+     * unused unless it holds `body`. */
+    void (*lend)(struct value_open **open, struct slice body, struct buffer *text);
+    /* Returns what they have written there and is pending: n x (offset | size | bytes), with
+     * varints. */
+    struct slice (*patches)(const struct value_open *open);
     /* Applies and commits such changes, without reading any chunk. `body` is the collection before
      * them, or empty, and is replaced by a summary. False: they do not fit that collection, and
      * `*call->open` must be closed. */

@@ -156,11 +156,20 @@ static struct log_change change_of(struct node *node, const struct log_update *u
                                 .meta = new->meta,
                                 .body = new->body};
     size_t limit = old->value.body.size < new->body.size ? old->value.body.size : new->body.size;
+    struct slice patches = node->value_type->patches(old->open);
 
     if (new->kind == node->value_type->kind) {
         change.body = node->value_type->changes(old->open);
         change.before = old->value.kind == new->kind ? old->value.stamp : 0;
+    } else if (limit >= KEPT_SIZE_MIN && (new->body.data == old->value.body.data ||
+                                          new->body.data == old->body.data)) { /* in place */
+        change.is_sparse = patches.size > 0;
+        change.kept_front = change.is_sparse ? 0 : new->body.size;
+        change.body = patches;
+        change.before = old->value.stamp;
     } else if (old->value.kind == new->kind && limit >= KEPT_SIZE_MIN) {
+        if (patches.size > 0) /* a copy has replaced the patched string since */
+            node->value_type->rollback(old->open, NULL);
         change.kept_front = change_common(old->value.body, new->body, limit, false);
         change.kept_back =
             change_common(old->value.body, new->body, limit - change.kept_front, true);

@@ -4,6 +4,7 @@
 
 #define CURRENT_CHANGES_MAX (32u << 10) /* bytes, above which a round first needs a checkpoint */
 #define REWRITE_SIZE_MIN (16u << 10)    /* bytes of a change that is not worth writing twice */
+#define IN_PLACE_SIZE_MIN 1024u         /* bytes of a string, below which a copy is cheaper */
 #define BACKLOG_MIN 4096u               /* changed keys, above which a request counts as large */
 
 /* --- direct requests */
@@ -21,6 +22,9 @@ struct log_key *node_log_open(struct node *node, struct node_log *log, struct sl
                  !node_log_checkpoint(node, log, row, false)))
         return NULL;
     node_log_key_open(row);
+    if (row->key.now.value.kind == CRDT_VALUE &&
+        row->key.now.value.body.size >= instant_min(IN_PLACE_SIZE_MIN, node_log_memory(node) / 256))
+        node->value_type->lend(&row->key.now.open, row->key.now.value.body, &row->key.now.body);
     list_remove(&row->in_cached);
     row->pins++;
     return &row->key;

@@ -8,7 +8,9 @@
 #define LOAD_WORK                                                                                  \
     1500u /* units (script.h) of reading a row from the store, and writing it later                \
            */
-#define CACHED_US INSTANT_S(10)
+#define CACHED_US INSTANT_S(600)
+#define PRESSED_US                                                                                 \
+    INSTANT_S(10) /* the same once half of the memory is in use, which other logs may need */
 #define MEMORY_DEFAULT (64u << 20)
 #define LOAD_US INSTANT_S(4)
 
@@ -105,8 +107,10 @@ void node_log_rows_trim(struct node *node, struct node_log *log)
 {
     while (!list_is_empty(&log->cached)) {
         struct log_row *row = list_entry(log->cached.next, struct log_row, in_cached);
+        bool is_pressed = node->state.logs->memory > node_log_memory(node) / 2;
 
-        if (node_log_memory_excess(node) == 0 && node->now < row->used + CACHED_US)
+        if (node_log_memory_excess(node) == 0 &&
+            node->now < row->used + (is_pressed ? PRESSED_US : CACHED_US))
             return;
         node_log_row_free(node, log, row);
     }

@@ -174,10 +174,11 @@ enum status node_direct_apply(void *context, struct slice name, struct slice ste
             direct->changed = key;
         }
         key->mark = direct->mark;
+        if (object->values[0].body.data != key->now.value.body.data)
+            direct->write_size += object->values[0].body.size;
         key->now = (struct direct_value){object->values[0], true, true};
         direct_keep(node, steps, &key->now.value.body);
         direct_keep(node, steps, &key->now.value.meta);
-        direct->write_size += key->now.value.body.size;
     } else {
         node->value_type->rollback(*answers.open, savepoint);
     }

@@ -10,6 +10,9 @@
  *
  * Numbers are varints. A change without a position is at that of the previous one. A position does
  * not depend on blocks and chunks, and its offset lets a replay split a chunk without reading it.
+ *
+ * A write into a string is a PATCH. It shares the undo log, but the caller stores it in its own
+ * way.
  */
 #include "ensure.h"
 #include "redis_open_value.h"
@@ -20,7 +23,7 @@
 #define CHANGE_SEQ_SHIFT 3u
 #define CHANGES_KEPT 512u /* bytes of the buffer that a commit keeps */
 
-enum change_kind { CHANGE_INSERT, CHANGE_REMOVE, CHANGE_RESET, CHANGE_EXPIRY };
+enum change_kind { CHANGE_INSERT, CHANGE_REMOVE, CHANGE_RESET, CHANGE_EXPIRY, CHANGE_PATCH };
 
 struct change_undo {
     struct change_undo *previous;
@@ -35,6 +38,10 @@ struct change_undo {
         struct {
             struct redis_parts parts; /* before a RESET or an EXPIRY */
             uint32_t tree_count;
+        };
+        struct {
+            size_t offset, patches_size;
+            struct slice overwritten;
         };
     };
 };
@@ -173,6 +180,59 @@ bool redis_change_finish(struct redis_call *call)
     return true;
 }
 
+/* --- strings */
+
+void redis_change_lend(struct value_open **open, struct slice body, struct buffer *text)
+{
+    redis_open_of(open)->text = text;
+    (*open)->lent = body.data;
+    (*open)->patches.max = SIZE_MAX / 2;
+}
+
+struct slice redis_change_patches(const struct value_open *open)
+{
+    return open ? buffer_slice(&open->patches) : SLICE_NONE;
+}
+
+bool redis_change_patch(struct redis_call *call, size_t from, struct slice bytes)
+{
+    struct value_open *open = call->value->open ? *call->value->open : NULL;
+    struct slice old = call->value->body;
+    size_t start = instant_min(from, old.size), end = from + bytes.size;
+    size_t overlap = instant_min(end, old.size) - start;
+    struct change_undo *undo;
+    struct writer out;
+    uint8_t *text;
+
+    if (!open || !open->text || old.size == 0)
+        return false;
+    if (old.data == open->lent && old.data != open->text->data) {
+        open->text->size = 0;
+        if (!buffer_append(open->text, old.data, old.size))
+            return false;
+        old.data = open->text->data;
+    }
+    if (old.data != open->text->data || end > open->text->capacity)
+        return false;
+    text = open->text->data;
+    undo = change_add_undo(call, open, CHANGE_PATCH, NULL);
+    undo->offset = start;
+    undo->patches_size = open->patches.size;
+    undo->overwritten =
+        slice_of(memcpy(redis_room(call, overlap + 1), text + start, overlap), overlap);
+    memset(text + start, 0, from - start);
+    if (bytes.size > 0)
+        memcpy(text + from, bytes.data, bytes.size);
+    out = buffer_writer(&open->patches, 2 * VARINT_SIZE_MAX + end - start);
+    write_varint(&out, start);
+    write_varint(&out, end - start);
+    write_bytes(&out, text + start, end - start);
+    ensure(!out.is_full);
+    open->patches.size += out.size;
+    redis_put(call, REDIS_STRING, slice_of(text, end > old.size ? end : old.size));
+    return true;
+}
+
 /* --- committing and rolling back */
 
 const void *redis_change_savepoint(const struct value_open *open)
@@ -190,6 +250,10 @@ static bool change_undo(struct value_open *open, const struct change_undo *undo)
                                    (struct redis_extent){1, undo->entries.size});
     case CHANGE_REMOVE:
         return redis_seq_insert_at(&seq, undo->position, &undo->entries);
+    case CHANGE_PATCH:
+        memcpy(open->text->data + undo->offset, undo->overwritten.data, undo->overwritten.size);
+        open->patches.size = undo->patches_size;
+        break;
     case CHANGE_RESET:
     case CHANGE_EXPIRY:
         open->parts = undo->parts;
@@ -219,6 +283,8 @@ void redis_change_commit(struct value_open *open)
     if (!open)
         return;
     buffer_clear(&open->changes, CHANGES_KEPT);
+    buffer_clear(&open->patches, 0);
+    open->text = NULL;
     open->undo = NULL;
     open->cursor.tree = NULL;
 }

@@ -3,7 +3,7 @@
  * A string that fits into a row is a plain value. A longer one is a REDIS_LONG_STRING: a sequence
  * of pieces, which is stored like a list. All pieces but the last have PIECE_SIZE bytes, so an
  * offset gives the rank of its piece. */
-#include "redis_room.h"
+#include "redis_open_value.h"
 
 #define PIECE_SIZE 256u
 #define PIECE_HEAD_SIZE 3u /* of a piece of 128 bytes or more; a shorter one has a byte less */
@@ -126,7 +126,8 @@ bool redis_text_write(struct redis_call *call, uint64_t from, struct slice bytes
     if (from + bytes.size > STRING_SIZE_MAX)
         return reply_refuse(call, TOO_LONG);
     if (!text_open(call, &parts)) {
-        text_write_plain(call, from, bytes);
+        if (!redis_change_patch(call, from, bytes))
+            text_write_plain(call, from, bytes);
         return true;
     }
     text_write_pieces(&parts.seqs[0], instant_min(from, text_size_of(&parts.seqs[0])), from, bytes);

@@ -75,6 +75,7 @@ static void open_free(struct value_open *open)
         free(area);
     }
     buffer_close(&open->changes);
+    buffer_close(&open->patches);
 }
 
 void redis_open_close(struct value_open *open)

@@ -23,6 +23,9 @@ struct value_open {
     } cursor;                 /* of the latest of them */
     struct redis_tree *spare; /* unused trees */
     uint32_t spare_count;
+    struct buffer *text;   /* NULL: none was lent */
+    const uint8_t *lent;   /* the string that may be copied into it */
+    struct buffer patches; /* pending */
 };
 
 /* --- redis_open_value.c */
@@ -49,6 +52,10 @@ const void *redis_change_savepoint(const struct value_open *open);
 void redis_change_rollback(struct value_open *open, const void *savepoint);
 struct slice redis_change_pending(const struct value_open *open);
 void redis_change_commit(struct value_open *open);
+void redis_change_lend(struct value_open **open, struct slice body, struct buffer *text);
+struct slice redis_change_patches(const struct value_open *open);
+/* Writes into a string in place, as redis_text_write does. False: it must be copied instead. */
+bool redis_change_patch(struct redis_call *call, size_t from, struct slice bytes);
 bool redis_change_replay(const struct redis_edit *edit, struct slice changes, struct slice *body);
 
 #endif

@@ -113,6 +113,102 @@ TEST(test_distant_changes_of_a_string_cost_what_they_change)
     net_delete(log.net);
 }
 
+struct string_model {
+    char text[16384];
+    size_t size;
+};
+
+/* Appends a random command on the string "k" to the steps, and applies it to the model. */
+static void put_string_command(struct buffer *steps, struct string_model *model, struct prng *prng)
+{
+    static char bytes[3000];
+    uint64_t kind = model->size > 12000 ? 0 : prng_below(prng, 16);
+    size_t size = prng_between(prng, 1, kind < 3 ? sizeof bytes : 40);
+    size_t offset = kind == 0 ? 0 : kind % 2 ? model->size : prng_below(prng, model->size + 100);
+    struct slice args[] = {slice_text(kind == 0 ? "set" : "append"), slice_text("k"),
+                           slice_of(bytes, size), slice_of(bytes, size)};
+    bool is_range = kind > 0 && kind % 2 == 0;
+    char digits[24];
+
+    memset(bytes, (int)prng_between(prng, 'a', 'z'), size);
+    (void)snprintf(digits, sizeof digits, "%zu", offset);
+    if (is_range) {
+        args[0] = slice_text("setrange");
+        args[2] = slice_text(digits);
+    }
+    assert_true(redis_step_put(steps, EDIT_CALL, false, args, 3 + is_range));
+    if (kind == 0)
+        *model = (struct string_model){0};
+    memcpy(model->text + offset, bytes, size);
+    model->size = offset + size > model->size ? offset + size : model->size;
+}
+
+static void assert_string_is(struct log_net log, unsigned rank, const struct string_model *model)
+{
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < model->size; i++)
+        sum = (31 * sum + (uint8_t)model->text[i] + 1) % 1000000007;
+    assert_int_equal(
+        strtol(
+            log_run(
+                log, rank,
+                "local s, sum = redis.call('GET', 'k') or '', 0 "
+                "for i = 1, #s do sum = (31 * sum + s:byte(i) + 1) % 1000000007 end return sum") +
+                1,
+            NULL, 10),
+        sum);
+}
+
+TEST(test_changes_of_a_string_in_place_are_logged_or_undone)
+{
+    static struct string_model model, next;
+    struct log_net log = log_net(3);
+    struct prng prng;
+
+    set_history(log, 3600000);
+    prng_init(&prng, 1);
+    for (unsigned round = 1; round <= 240; round++) {
+        struct writer out = writer_over(script_room, sizeof script_room);
+        bool is_undone = prng_chance(&prng, 1, 3);
+        buffer_auto steps = {.max = 20000};
+        struct op op = script_op();
+
+        next = model;
+        for (uint64_t left = prng_between(&prng, 1, 3); left > 0; left--)
+            put_string_command(&steps, &next, &prng);
+        if (is_undone)
+            script_put_step(&steps, EDIT_IF_REVISION, 2);
+        else
+            model = next;
+        script_put_part(&out, "k", &steps);
+        op.kv.body = writer_done(&out);
+        assert_int_equal(net_do(log.net, log.owners[1], &op)->status, STATUS_OK);
+        if (round % 30 == 0) /* the successor replays the changes */
+            net_kill(log.net, log.owners[0]);
+        assert_string_is(log, 1, &model);
+        if (round % 30 == 0) {
+            net_boot(log.net, log.owners[0]);
+            net_run(log.net, 3000);
+        }
+    }
+    net_delete(log.net);
+}
+
+TEST(test_a_script_changes_a_large_string_many_times_without_copying_it)
+{
+    struct log_net log = log_net(3);
+
+    command(log.net, 0, "SETRANGE k 999999 @");
+    (void)log_barrier(log.net, 0);
+    net_kill(log.net, log.owners[0]); /* its successor starts from the row */
+    assert_string_equal(log_run(log, 1,
+                                "for i = 1, 1000 do redis.call('SETBIT', 'k', i * 7000, 1) end "
+                                "return redis.call('BITCOUNT', 'k')"),
+                        ":1001\r\n");
+    net_delete(log.net);
+}
+
 TEST(test_a_renewed_key_outlives_the_expiry_of_its_row)
 {
     struct log_net log = log_net(3);
@@ -200,6 +296,9 @@ TEST(test_the_redo_and_the_open_keys_stay_within_their_memory)
     assert_string_equal(command(log.net, 2, "LLEN list7"), ":4");
     net_run(log.net, 20000);
     assert_false(redo_of(log, 0)->extent.has_work);
+    assert_in_range(sequencer->state.logs->memory, 1, sequencer->config.log_memory / 2);
+    sequencer->config.log_memory = 1;
+    net_run(log.net, 2000);
     assert_int_equal(sequencer->state.logs->memory, 0);
     net_delete(log.net);
 }
