@@ -4,7 +4,7 @@
     tests/bench/queues.py [BUILD]     a directory with gossamerd and gossamer
 
     PARTS="bullmq scan"   any of: bullmq sidekiq celery rq cache scan commands collections peers
-                          size syncs failover costs waitaof
+                          size syncs failover costs waitaof families
     HISTORY=1d            of the Redis databases, as an application has it; or off
     ROUNDS=2 SECONDS=1.5  rounds of each row, and the length of each measurement
     QUICK=1               one round of one second, of the first eight parts, only at a follower
@@ -14,6 +14,8 @@
     KEYS=100000           size of the database for `scan`
     LARGE=2000000         size of the large database for `size`
     FAILOVER_MB=1000      size of the database for `failover`
+    SIZES="100 10000 300000"  elements of the keys for `families`
+    COMMANDS=             a regular expression that selects commands of `families`
     VALKEY=valkey-server  for `waitaof`, which runs by default only if this is installed
     BENCH_DIR=/tmp        where the servers store their data
 
@@ -37,6 +39,7 @@ from pathlib import Path
 
 import queue_clients
 import queue_costs
+import queue_families
 from queue_clients import ClientError, Rate
 from queue_servers import HISTORY, Peers, Target, replicated_redis
 
@@ -402,9 +405,26 @@ def costs() -> None:
             print_row(title, f"{result:,.0f}{' (missed)' if result > wanted else ''}", wanted)
 
 
+def families() -> None:
+    with Peers(BUILD, 3, PLACEMENT) as peers, replicated_redis() as redis:
+        targets = [side(COMMAND_DB) for side in (peers.at_follower, redis)]
+        for size in queue_families.SIZES:
+            for target in targets:
+                queue_families.fill(target, size)
+            print_header(f"Keys of {size:,} elements, and four connections with pipelines.",
+                         "Per second", "Gossamer", "Redis", "Ratio")
+            for command in queue_families.commands():
+                try:
+                    ours, theirs = (queue_families.rate(each, command, size) for each in targets)
+                    print_row(f"`{command}`", f"{ours:,.1f}", f"{theirs:,.1f}",
+                              f"{ours / theirs:.4f}")
+                except ClientError as error:
+                    fail(str(error))
+
+
 def main() -> int:
     others = {"peers": more_peers, "size": more_keys, "syncs": syncs, "failover": failover,
-              "costs": costs, "waitaof": waitaof}
+              "costs": costs, "waitaof": waitaof, "families": families}
     slow = [part for part in others if part != "waitaof" or shutil.which(VALKEY)]
     parts = os.environ.get("PARTS", "").split() or [*RATES, *(() if QUICK else slow)]
     if unknown := set(parts) - {*RATES, *others}:

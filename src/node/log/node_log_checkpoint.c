@@ -5,8 +5,10 @@
 #include "events/node_watch.h"
 #include "quota/node_quota.h"
 
-/* Bytes of a key's changes, and of its row without new chunks. A row and a run then always fit. */
+/* Bytes of a key's changes, and of a collection's row without new chunks. */
 #define KEY_SIZE_LIMIT (3u << 20)
+/* Bytes of a key's last row and its changes, which bound its run. That must fit into an entry. */
+#define RUN_SIZE_LIMIT (VALUE_SIZE_MAX - (64u << 10))
 #define COLD_SIZE_LIMIT (KEY_SIZE_LIMIT + (256u << 10))
 #define DIRTY_MAX 16384u    /* keys; a barrier waits for them all */
 #define ROWS_PER_ENTRY 256u /* more than it has changed keys */
@@ -135,11 +137,9 @@ bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row
 bool node_log_is_overdue(const struct node *node, const struct node_log *log,
                          const struct log_row *row)
 {
-    const struct log_value *now = &row->key.now;
-
     return node_bucket_mark(node, log->ns) == BUCKET_YES || row->changes.size > KEY_SIZE_LIMIT ||
-           now->value.body.size > KEY_SIZE_LIMIT ||
-           node->value_type->encoded_size(now->open) > KEY_SIZE_LIMIT;
+           blob_slice(row->value).size + row->changes.size > RUN_SIZE_LIMIT ||
+           node->value_type->encoded_size(row->key.now.open) > KEY_SIZE_LIMIT;
 }
 
 /* --- which keys are due */

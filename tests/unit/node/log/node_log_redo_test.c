@@ -209,6 +209,31 @@ TEST(test_a_script_changes_a_large_string_many_times_without_copying_it)
     net_delete(log.net);
 }
 
+TEST(test_small_changes_of_a_bitmap_of_megabytes_share_a_row)
+{
+    struct log_net log = log_net(3);
+    struct op past = strong_op(OP_GET, NULL);
+    uint64_t checkpoints;
+
+    set_history(log, 3600000);
+    net_run(log.net, 3000);
+    command(log.net, 0, "SETRANGE k 7999999 @");
+    (void)log_barrier(log.net, 0);
+    checkpoints = counted(log.net, METRIC_LOG_CHECKPOINTS);
+    for (unsigned i = 0; i < 20; i++) {
+        command(log.net, 1, "SETRANGE k 0 version-%02u", i);
+        net_run(log.net, 5);
+        past.at = i == 7 ? op_time_of(log.net->peers[0].node->wall_ms) : past.at;
+        net_run(log.net, 5);
+    }
+    assert_int_equal(counted(log.net, METRIC_LOG_CHECKPOINTS), checkpoints);
+    for (unsigned i = 0; i < 120; i++) /* together with the row, these exceed an entry */
+        command(log.net, 1, "SETRANGE k %u %03900u", 100 + i * 4000, i);
+    assert_int_equal(net_do(log.net, 2, &past)->status, STATUS_OK);
+    assert_memory_equal(log.net->reply.bodies[0], "version-07", 10);
+    net_delete(log.net);
+}
+
 TEST(test_a_renewed_key_outlives_the_expiry_of_its_row)
 {
     struct log_net log = log_net(3);
