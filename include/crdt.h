@@ -187,9 +187,9 @@ bool crdt_order_is_before(const struct crdt_object *object);
 void crdt_order_adopt(struct crdt_object *object, struct crdt_order *order, uint64_t version,
                       uint8_t *room);
 /* crdt_order_is_locked tells whether a transaction has the key of a row; crdt_order_locked returns
- * the stamp of its name, 0: none has. */
+ * its name, or zero. */
 bool crdt_order_is_locked(const struct crdt_object *object);
-uint64_t crdt_order_locked(const struct crdt_object *object);
+struct dot crdt_order_locked(const struct crdt_object *object);
 /* Returns the `fence` of a row's order, or zero. */
 struct dot crdt_order_fence(const struct crdt_object *object);
 /* crdt_order_revision returns what clients see of the version of such a row; 0: it never had a

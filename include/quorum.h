@@ -82,8 +82,11 @@ struct quorum_list_request {
     uint64_t at;
     uint8_t final_min;
     uint64_t wall_ms; /* what has expired by now is not listed */
-    /* It ends with CONFLICT where a transaction has a key whose name is between these stamps. */
-    uint64_t taken_from, taken_to;
+    /* The listing ends with CONFLICT if it finds locks of transactions whose timestamps are below
+     * `locks_until`, other than those in `ignored`. DONE names them in `object`. Both are arrays
+     * of struct dot. */
+    uint64_t locks_until;
+    struct slice ignored;
     bool is_probe;  /* only the layout matters, so a recovering peer counts, with an empty page */
     bool is_lww;    /* of concurrent values only the newest counts */
     bool is_packed; /* DONE gives the rows as `object` as well */

@@ -263,7 +263,7 @@ static bool check_print_row(void *context, const struct store_row *row)
     fprintf(stderr, "%s: version %llx promised %llx lock %llx", rows->last,
             (unsigned long long)crdt_order_version(&object),
             (unsigned long long)crdt_order_promised(&object),
-            (unsigned long long)crdt_order_locked(&object));
+            (unsigned long long)crdt_order_locked(&object).stamp);
     for (uint16_t i = 0; i < object.value_count; i++) /* clients' values begin with a number */
         if (object.values[i].kind == CRDT_VALUE && object.values[i].body.size >= 8 &&
             object.values[i].body.data[0] == '0')

@@ -27,6 +27,8 @@ struct node_above {
                       uint64_t layout);
     /* A transaction that has just started will write its record through this peer. */
     void (*prepare_record)(struct node *node, struct slice ns, struct slice key);
+    /* A listing has found locks of these transactions, and is repeated when it may pass them. */
+    void (*await_txns)(struct node *node, struct node_task *listing, struct slice names);
     /* Returns true if a log keeps the message with its tail, and sends it later. */
     bool (*log_delays)(struct node *node, uint64_t to, const struct frame *head,
                        const struct message_put_obj *put);

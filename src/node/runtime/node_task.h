@@ -271,6 +271,13 @@ struct task_retry {
     uint8_t waits;        /* for owners that were behind, or for the claim of another attempt */
 };
 
+/* The transactions whose locks a listing has found (txn/node_txn_listing.c). */
+struct task_holders {
+    struct buffer ignored; /* the names of those that had not committed */
+    uint64_t until;        /* later ones began after the listing; 0: no lock was found yet */
+    uint32_t reads;        /* of their records, in progress */
+};
+
 /* The keyspace events of a change of a strong key, which are sent when it has been chosen. */
 struct task_events {
     struct blob *packed;
@@ -333,6 +340,7 @@ struct node_task {
     struct past *past;    /* owned; NULL unless it reads the past */
     struct task_old old;
     struct task_events events;
+    struct task_holders holders;
     union {
         struct { /* TASK_CLIENT, TASK_OP, TASK_RECORD, TASK_SPAN: an operation */
             ticket ticket;

@@ -84,7 +84,6 @@ void node_span_done(struct node *node, struct node_task *task, const struct quor
 
 /* The state of a task that lists keys. A procedure that does so begins its own state with it. */
 struct task_listing {
-    uint64_t began;   /* an HLC timestamp */
     uint64_t layout;  /* under which the peers were asked */
     int64_t ahead_ms; /* the correction of this peer's clock at that time */
     bool lacks_time;  /* the time is unknown, so the page includes expired values */

@@ -5,9 +5,7 @@
 #include "events/node_watch.h"
 
 #define AGAIN_US INSTANT_MS(100)
-#define CORRECTED_MS 1000        /* a correction of the clock by this much repeats a listing */
-#define TAKEN_US INSTANT_MS(250) /* so long a transaction is waited for, */
-#define TAKEN_OLD_MS 5000u       /* unless it is so old: its peer has died */
+#define CORRECTED_MS 1000 /* a correction of the clock by this much repeats a listing */
 
 /* Returns whether the answers of these peers are enough for the listing `id`. */
 static bool list_covers(void *context, uint64_t id, const uint64_t *peers, unsigned count)
@@ -90,21 +88,15 @@ static void list_ask_all(struct node *node, struct node_task *task,
     request->deadline = node->now + (task->deadline - node->now) / 2 + 1;
 }
 
-/* A script that times out after its commit point is answered before its keys change. So a listing
- * waits for transactions that began before it: FLUSHDB after RENAME finds the key. */
-static void list_awaits(struct node *node, struct node_task *task,
-                        struct quorum_list_request *request)
+/* Makes the listing report locks that may hide an acknowledged write (txn/node_txn_listing.c). */
+static void list_checks_locks(struct node *node, struct node_task *task,
+                              struct quorum_list_request *request)
 {
-    uint64_t began_ms;
-
     if (!node_is_ordered(node, task->op.ns) || task->op.lock || task->op.at ||
-        node->now - task->started >= TAKEN_US || node->now + TAKEN_US >= task->deadline)
+        task->op.consistency == CONSISTENCY_ONE)
         return;
-    if (LISTING(task)->began == 0)
-        LISTING(task)->began = node_stamp(node);
-    began_ms = crdt_stamp_ms(LISTING(task)->began);
-    request->taken_from = crdt_stamp_of(began_ms > TAKEN_OLD_MS ? began_ms - TAKEN_OLD_MS : 1);
-    request->taken_to = LISTING(task)->began;
+    request->locks_until = task->holders.until ? task->holders.until : UINT64_MAX;
+    request->ignored = buffer_slice(&task->holders.ignored);
 }
 
 void node_list_begin(struct node *node, struct node_task *task)
@@ -149,7 +141,7 @@ void node_list_page(struct node *node, struct node_task *task, struct op_list *l
     LISTING(task)->lacks_time = !task->op.at && !node_clock_is_known(node);
     if (LISTING(task)->lacks_time)
         request.wall_ms = 1; /* before every expiry, so that no value is left out */
-    list_awaits(node, task, &request);
+    list_checks_locks(node, task, &request);
     LISTING(task)->is_wide = node_span_is_wide(node, task);
     if (LISTING(task)->is_wide && task->op.at) {
         node_task_fail(node, task, STATUS_UNSUPPORTED);
@@ -215,8 +207,10 @@ bool node_list_repeats(struct node *node, struct node_task *task, const struct q
     if (status == STATUS_OK &&
         (is_in_doubt || corrected_ms >= CORRECTED_MS || corrected_ms <= -CORRECTED_MS))
         node_task_pause(node, task); /* a wrong clock may have decided which values have expired */
-    else if (status == STATUS_LAYOUT || status == STATUS_CONFLICT)
-        node_task_pause(node, task); /* tables are compared meanwhile, or a transaction ends */
+    else if (status == STATUS_LAYOUT)
+        node_task_pause(node, task); /* tables are compared meanwhile */
+    else if (status == STATUS_CONFLICT)
+        node->above->await_txns(node, task, done->object);
     else if (LISTING(task)->is_wide && status != STATUS_OK)
         node_task_pause_for(node, task, AGAIN_US); /* with other contacts */
     else if (status != STATUS_OK || !LISTING(task)->lacks_time ||

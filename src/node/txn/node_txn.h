@@ -45,6 +45,11 @@ uint64_t node_txn_slack(struct node *node);
  * has no timeouts, and either this peer has just stalled or the outcome `is_pending`. */
 bool node_txn_extend(struct node *node, struct node_task *task, bool is_pending);
 
+/* --- node_txn_listing.c */
+
+/* Repeats a listing after it has checked the transactions in `names`, an array of struct dot. */
+void node_txn_await(struct node *node, struct node_task *listing, struct slice names);
+
 /* --- node_txn_recovery.c */
 
 /* Returns whether a transaction should be recovered after its lock has blocked a request for

@@ -189,6 +189,8 @@ void node_txn_name(struct node *node, struct node_txn *txn, bool will_commit);
 bool node_txn_is_large(const struct dot *name);
 /* Returns the namespace and key of a transaction's record. The key is written to `key`. */
 struct txn_part node_txn_record(const struct dot *name, char key[TXN_RECORD_NAME]);
+/* The inverse. Returns false if `key` is not that of a record. */
+bool node_txn_record_name(struct slice key, struct dot *name);
 
 /* --- node_txn_idempotency.c */
 

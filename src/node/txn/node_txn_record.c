@@ -47,6 +47,12 @@ struct txn_part node_txn_record(const struct dot *name, char key[TXN_RECORD_NAME
                              .key = slice_of(key, TXN_RECORD_NAME)};
 }
 
+bool node_txn_record_name(struct slice key, struct dot *name)
+{
+    return field_hex(slice_of(key.data, 16), &name->actor) == 16 &&
+           field_hex(slice_of(key.data + 16, key.size - 16), &name->stamp) == 16;
+}
+
 uint8_t node_txn_replicas(const struct node *node, struct slice request)
 {
     struct reader in = reader_over(request);

@@ -6,7 +6,6 @@
  * holds a commit, the peer applies the transaction to all keys. Otherwise it unlocks the key.
  *
  * A record may be megabytes long and have thousands of waiters, so they share one query. */
-#include "field.h"
 #include "node_txn_impl.h"
 
 #define LOCK_DEAD_US INSTANT_MS(100)   /* lock timeout if the coordinator is dead, */
@@ -216,17 +215,11 @@ void node_txn_recover(struct node *node, const struct dot *name, struct slice ns
         node_txn_send(node, txn, awaited); /* ahead of the keys for which no request waits */
 }
 
-static bool txn_record_name(struct slice key, struct dot *name)
-{
-    return field_hex(slice_of(key.data, 16), &name->actor) == 16 &&
-           field_hex(slice_of(key.data + 16, key.size - 16), &name->stamp) == 16;
-}
-
 void node_txn_recover_record(struct node *node, struct slice ns, struct slice key)
 {
     struct dot name;
 
-    if (txn_record_name(key, &name) &&
+    if (node_txn_record_name(key, &name) &&
         (!node_txn_is_large(&name) || node_txn_is_stuck(node, &name, LOCK_ALIVE_US)))
         node_txn_recover(node, &name, ns, key);
 }
@@ -237,7 +230,7 @@ void node_txn_record_deleted(struct node *node, struct slice key)
     struct node_txn *txn;
     struct dot name;
 
-    if (!node->state.txns || !txn_record_name(key, &name) ||
+    if (!node->state.txns || !node_txn_record_name(key, &name) ||
         !txn_name_equals(&txn_stuck_slot(node, &name)->name, &name))
         return;
     txn = txn_recovery(node, &name, NULL);

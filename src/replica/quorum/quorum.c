@@ -132,6 +132,7 @@ void quorum_op_free(struct quorum *quorum, struct quorum_op *op)
     if (op->listing) {
         quorum_pages_drop(quorum, op->listing->pages, op->listing->peer_count);
         buffer_close(&op->listing->doubts);
+        buffer_close(&op->listing->holders);
         pool_give(&quorum->listings, op->listing);
         op->listing = NULL;
     }

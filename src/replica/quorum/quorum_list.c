@@ -127,8 +127,11 @@ static void list_fill(struct quorum_op *op, const struct quorum_list_request *re
     listing->at = request->at;
     listing->final_min = request->final_min;
     listing->wall_ms = request->wall_ms;
-    listing->taken_from = request->taken_from;
-    listing->taken_to = request->taken_to;
+    listing->locks_until = request->locks_until;
+    listing->is_locked = false;
+    buffer_init(&listing->holders, SIZE_MAX);
+    (void)buffer_append(&listing->holders, request->ignored.data, request->ignored.size);
+    listing->ignored_size = listing->holders.size;
     listing->is_probe = request->is_probe;
     listing->is_lww = request->is_lww;
     listing->is_packed = request->is_packed;
@@ -264,6 +267,19 @@ static bool list_needs_past(struct quorum *quorum, const struct quorum_listing *
     return is_strong && (is_apart || listing->final_min == 0 || copies < listing->final_min);
 }
 
+static void list_note_holder(struct quorum_listing *listing, struct dot name)
+{
+    struct buffer *holders = &listing->holders;
+
+    if (name.stamp == 0 || name.stamp >= listing->locks_until)
+        return;
+    for (size_t at = 0; at < holders->size; at += sizeof(name))
+        if (memcmp(holders->data + at, &name, sizeof(name)) == 0)
+            return;
+    listing->is_locked = true; /* even without memory for the name */
+    (void)buffer_append(holders, &name, sizeof(name));
+}
+
 /* Fills the items of one page of the answer. Returns how many; `is_truncated`: there may be more,
  * behind `reach`. */
 static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing,
@@ -284,7 +300,6 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
         bool is_doubtful = quorum_doubt_is_rare(listing, key),
              is_mixed = quorum_doubt_is_mixed(listing, key);
         bool was_asked = listing->is_checked && quorum_doubt_was_asked(listing, &asked, key);
-        uint64_t locked;
         uint16_t winner;
         bool is_unsettled, is_live;
 
@@ -305,8 +320,7 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
         /* Heads that cannot be merged would be two contents under one dot; one of them stands. */
         (void)quorum_pages_merge(quorum, pages, listing->peer_count, key);
         is_doubtful |= is_mixed && quorum->a.value_count > 1;
-        locked = crdt_order_locked(&quorum->a);
-        listing->is_taken |= locked > listing->taken_from && locked < listing->taken_to;
+        list_note_holder(listing, crdt_order_locked(&quorum->a));
         list_view(listing, &quorum->a);
         is_live = crdt_object_winner(&quorum->a, &winner) &&
                   quorum->a.values[winner].kind != CRDT_TOMBSTONE;
@@ -389,6 +403,17 @@ static void list_finish(struct quorum *quorum, struct quorum_op *op, struct quor
         output->object = buffer_slice(&quorum->packed);
     quorum->config.emit(quorum->config.context, output);
     quorum_op_free(quorum, op);
+}
+
+static void list_conflict(struct quorum *quorum, struct quorum_op *op)
+{
+    const struct quorum_listing *listing = op->listing;
+    struct reader in = reader_over(buffer_slice(&listing->holders));
+    struct quorum_output output = {.status = STATUS_CONFLICT};
+
+    (void)read_slice(&in, listing->ignored_size);
+    output.object = read_slice(&in, reader_left(&in));
+    list_finish(quorum, op, &output);
 }
 
 /* Everything up to `reach` was tombstones: ask those who answered for what is behind it, and for
@@ -512,8 +537,8 @@ static void list_judge(struct quorum *quorum, instant now, struct quorum_op *op)
         output.item_count = list_merge(quorum, listing, &output.is_truncated, &reach);
         if (listing->outdated)
             list_discard(quorum, now, op);
-        else if (listing->is_taken)
-            list_finish(quorum, op, &(struct quorum_output){.status = STATUS_CONFLICT});
+        else if (listing->is_locked)
+            list_conflict(quorum, op);
         else if (listing->doubts.size > 0 && !listing->is_checked)
             list_check(quorum, op);
         else if (output.item_count == 0 && output.is_truncated)

@@ -61,14 +61,16 @@ struct quorum_listing {
     uint16_t may_miss, peer_count;
     bool (*covers)(void *context, uint64_t id, const uint64_t *peers, unsigned count);
     instant began;
-    instant grace_end; /* until then stragglers are awaited; 0: the answers are not enough yet */
-    uint64_t taken_from, taken_to; /* as in the request */
-    uint8_t settled_min;           /* as in the request */
-    bool is_taken;                 /* such a key was met */
-    uint8_t copies_min;            /* of a key that peers with has_passed are not asked about */
-    bool is_checking, is_checked;  /* they are asked about `doubts`; have told */
-    struct buffer doubts;          /* n x (length u16 | key), ascending */
-    bool has_epochs;               /* as in the request, like the next two */
+    instant grace_end;    /* until then stragglers are awaited; 0: the answers are not enough yet */
+    uint64_t locks_until; /* as in the request */
+    struct buffer holders; /* the ignored transactions, followed by those that were found */
+    size_t ignored_size;
+    bool is_locked;               /* one was found */
+    uint8_t settled_min;          /* as in the request */
+    uint8_t copies_min;           /* of a key that peers with has_passed are not asked about */
+    bool is_checking, is_checked; /* they are asked about `doubts`; have told */
+    struct buffer doubts;         /* n x (length u16 | key), ascending */
+    bool has_epochs;              /* as in the request, like the next two */
     uint64_t at;
     uint8_t final_min;
     struct quorum_page *outdated;     /* the merge has stopped at a row of this page */

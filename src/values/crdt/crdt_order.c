@@ -346,14 +346,14 @@ bool crdt_order_is_locked(const struct crdt_object *object)
            (value->meta.data[ORDER_FLAGS_AT] & ORDER_LOCKED);
 }
 
-uint64_t crdt_order_locked(const struct crdt_object *object)
+struct dot crdt_order_locked(const struct crdt_object *object)
 {
     CRDT_SCRATCH struct crdt_order order;
 
     if (!crdt_order_is_locked(object))
-        return 0;
+        return (struct dot){0};
     (void)order_show(order_value(object), &order);
-    return order.lock.stamp;
+    return order.lock;
 }
 
 struct dot crdt_order_fence(const struct crdt_object *object)

@@ -116,6 +116,47 @@ TEST(test_an_aborted_transaction_is_not_queried_for_each_key)
     net_delete(net);
 }
 
+static const struct net_reply *list_keys(struct net *net, uint32_t timeout_ms)
+{
+    struct op op = {
+        .kind = OP_LIST, .ns = script_op().ns, .timeout_ms = timeout_ms, .list.limit = KEYS};
+
+    return net_do(net, 1, &op);
+}
+
+TEST(test_a_listing_shows_all_keys_of_a_committed_transaction)
+{
+    struct net *net = large_net();
+    const struct net_reply *reply;
+
+    (void)begin(net, 1);
+    (void)run_until(net, 0, PHASE_APPLY);
+    net_kill(net, 0);
+    net->delay_ms = 20;
+    reply = list_keys(net, 20000);
+    assert_int_equal(reply->status, STATUS_OK);
+    assert_int_equal(reply->items, KEYS);
+    net_delete(net);
+}
+
+TEST(test_a_listing_passes_the_locks_of_a_transaction_that_has_not_committed)
+{
+    struct net *net = large_net();
+    const struct net_reply *reply;
+    const struct node_txn *txn;
+
+    (void)begin(net, 1);
+    txn = run_until(net, 0, PHASE_LOCK);
+    while (txn->next < KEYS / 2)
+        net_run(net, 1);
+    net_kill(net, 0);
+    reply = list_keys(net, 200);
+    assert_int_equal(reply->status, STATUS_OK);
+    assert_int_equal(reply->items, 0);
+    assert_int_equal(counted(net, METRIC_TXNS_HELPED), 0);
+    net_delete(net);
+}
+
 TEST(test_awaited_keys_are_applied_first)
 {
     struct net *net = large_net();
