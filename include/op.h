@@ -521,6 +521,7 @@ struct op_space {
     bool is_forced;         /* OP_SPACE_PUT: `replicas` may change for other namespaces too */
     bool is_dry_run;        /* OP_SPACE_PUT: it is only checked, and the result has only a status */
     bool with_sizes; /* OP_SPACE_LIST: it counts keys, and lists every namespace that has some */
+    struct slice app; /* with sizes: if set, only those of this application must be up to date */
 };
 
 struct op_mesh {

@@ -128,6 +128,7 @@ RESP_BUILD(resp_info_build)
         return RESP_DONE;
     call->op->kind = OP_SPACE_LIST;
     call->op->space.with_sizes = info_has(call, "keyspace");
+    call->op->space.app = label_slice(&call->resp->app);
     return resp_reaches(call) || (call->count == 2 && resp_is_word(call->args[1], "keyspace"))
                ? RESP_OP
                : RESP_DONE;

@@ -7,6 +7,7 @@
 #include "node_admin_impl.h"
 #include "repair/node_repair.h"
 #include "metadata/node_metadata.h"
+#include "token.h"
 
 #define BARRIER_US INSTANT_MS(250) /* the sizes are estimates, so they are reported without it */
 
@@ -22,6 +23,7 @@ static void spaces_barrier_done(struct node *node, struct node_task *child,
 void node_spaces_begin(struct node *node, struct node_task *task)
 {
     struct barrier_request request = {
+        .app = task->op.space.app,
         .until = BARRIER_ALL,
         .deadline = node->now + instant_min(BARRIER_US, (task->deadline - node->now) / 2),
         .done = spaces_barrier_done,
@@ -229,6 +231,7 @@ static struct result_space spaces_reduce(struct node *node, const struct node_ta
 {
     uint32_t replicas = node_spaces_replicas(node, rows->name);
     uint64_t factor = spaces_extrapolate(task);
+    struct slice app = task->op.space.app;
     const struct result_space *agreed = is_whole && node_space_is_together(node, rows->name)
                                             ? spaces_majority(rows, count, replicas)
                                             : NULL;
@@ -236,7 +239,8 @@ static struct result_space spaces_reduce(struct node *node, const struct node_ta
 
     (void)spaces_merge(rows, count);
     row = *rows;
-    row.is_exact = agreed && task->barrier.reach > 0;
+    row.is_exact =
+        agreed && task->barrier.reach > 0 && (app.size == 0 || slice_equal(app_of(row.name), app));
 #define ONCE(field) (agreed ? exact.field : factor * node_spaces_once(node, row.field, replicas))
     row.keys = ONCE(keys);
     row.bytes = ONCE(bytes);

@@ -17,6 +17,7 @@ static const uint16_t FAMILY_SLICES[OP_KINDS][FAMILY_SLICES_MAX] = {
     [OP_COLLECTION] = {SLICE_AT(collection.prefix), SLICE_AT(collection.after),
                        SLICE_AT(collection.start_after)},
     [OP_LIST] = {SLICE_AT(list.prefix), SLICE_AT(list.after)},
+    [OP_SPACE_LIST] = {SLICE_AT(space.app)},
     [OP_PROGRAM] = {SLICE_AT(program.text)},
     [OP_DIGEST] = {SLICE_AT(digest.state), SLICE_AT(digest.bytes)},
     [OP_WATCH] = {SLICE_AT(watch.prefix)},

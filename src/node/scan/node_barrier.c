@@ -2,6 +2,7 @@
  * `together` namespace, an acknowledged write may so far exist only in the tail of the log. One
  * barrier after the start of a request is enough for all its attempts and children. */
 #include "node_bulk_impl.h"
+#include "token.h"
 
 struct op node_barrier_op(struct slice ns)
 {
@@ -19,7 +20,8 @@ static bool barrier_is_needed(const struct node *node, const struct node_barrier
 {
     uint32_t first, count;
 
-    if (!node_space_is_together(node, ns))
+    if (!node_space_is_together(node, ns) ||
+        (request->app.size > 0 && !slice_equal(app_of(ns), request->app)))
         return false;
     node_space_partitions(node, ns, &first, &count);
     return first >= barrier->reach && first < request->until && first + count > request->from;

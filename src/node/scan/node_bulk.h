@@ -9,6 +9,7 @@
 
 struct barrier_request {
     struct slice ns;      /* empty: every `together` namespace with a partition in the range */
+    struct slice app;     /* if set, only the namespaces of this application */
     uint32_t from, until; /* a range of partitions; `until` is exclusive, or BARRIER_ALL */
     uint64_t closes;      /* later versions are dated after this time; 0: none */
     instant deadline;

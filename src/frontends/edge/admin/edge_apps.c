@@ -356,7 +356,8 @@ static bool add_confirmed(struct flow *flow, const struct result *result)
                             "choose another name");
     }
     return app_next(app, add_checked,
-                    &(struct op){.kind = OP_SPACE_LIST, .space.with_sizes = true});
+                    &(struct op){.kind = OP_SPACE_LIST,
+                                 .space = {.with_sizes = true, .app = label_slice(&app->name)}});
 }
 
 static bool add_begin(struct flow *flow, const struct result *result)

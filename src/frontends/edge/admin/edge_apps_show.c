@@ -93,7 +93,8 @@ json_t *edge_app_environment(const struct edge *edge, const char *host, const st
 
 struct apps_listing {
     struct flow flow;
-    json_t *records; /* owned; their texts by name */
+    json_t *records;   /* owned; their texts by name */
+    struct slice name; /* of the one application to show, or empty */
     bool has_sizes;
 };
 
@@ -113,7 +114,8 @@ static bool apps_listed(struct flow *flow, const struct result *result)
         edge_json_put(listing->records, edge_text_copy(name, sizeof name, item->key),
                       edge_json_text(item->value.body));
     return flow_continue(
-        flow, &(struct op){.kind = OP_SPACE_LIST, .space.with_sizes = listing->has_sizes});
+        flow, &(struct op){.kind = OP_SPACE_LIST,
+                           .space = {.with_sizes = listing->has_sizes, .app = listing->name}});
 }
 
 enum edge_verdict edge_apps_list(struct edge_call *call)
@@ -125,7 +127,7 @@ enum edge_verdict edge_apps_list(struct edge_call *call)
         return VERDICT_FAULT;
     listing->has_sizes = sizes != 0;
     call->slot->close = apps_close;
-    call->slot->filter = edge_call_copy(call, call->parts[0]);
+    listing->name = call->slot->filter = edge_call_copy(call, call->parts[0]);
     listing->records = json_object();
     listing->flow.step = apps_listed;
     listing->flow.op = (struct op){.kind = OP_LIST,

@@ -51,6 +51,9 @@ TEST(test_keys)
     redis_reply(&client,
                 &(struct result){.kind = OP_SPACE_LIST, .spaces.count = 5, .spaces.items = spaces});
     assert_has(client_take(&client), "\r\n# Estimated; DBSIZE is exact\r\n");
+    resp_of(client.conn)->app = label_make(slice_text("shop"));
+    assert_true(redis_ask(&client, "INFO keyspace"));
+    assert_true(slice_equal(client.op.space.app, slice_text("shop")));
     client_close(&client);
 }
 

@@ -129,6 +129,34 @@ TEST(test_queries_and_sizes_count_the_last_write)
     net_delete(net);
 }
 
+/* A new namespace changes the layout, after which a barrier makes an idle log take over again. */
+TEST(test_the_sizes_of_one_application_leave_the_other_logs_alone)
+{
+    struct net *net = together_net(3, 0);
+    struct op create = {.kind = OP_SPACE_PUT,
+                        .ns = slice_text("shop_db0"),
+                        .space.settings.placement = PLACEMENT_TOGETHER};
+    struct op sizes = {.kind = OP_SPACE_LIST,
+                       .space = {.with_sizes = true, .app = slice_text("shop")}};
+    struct op put = net_op(OP_PUT, "k", "v");
+    unsigned sequencer = together_owner(net, 0);
+    uint64_t takeovers;
+
+    together_write(net, 0, "a", "v");
+    net_run(net, 1000);
+    (void)succeed(net, 0, &create);
+    net_run(net, 1000);
+    put.ns = create.ns;
+    (void)succeed(net, 0, &put);
+    takeovers = net_metric(net, sequencer, METRIC_LOG_TAKEOVERS);
+    assert_string_equal(succeed(net, 1, &sizes)->spaces[1].name, "shop_db0");
+    assert_int_equal(net->reply.spaces[1].keys, 1);
+    assert_true(net->reply.spaces[1].is_exact);
+    assert_false(net->reply.spaces[0].is_exact);
+    assert_int_equal(net_metric(net, sequencer, METRIC_LOG_TAKEOVERS), takeovers);
+    net_delete(net);
+}
+
 TEST(test_a_namespace_with_a_write_in_its_tail_is_not_empty)
 {
     struct net *net = together_net(3, 0);
