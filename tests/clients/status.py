@@ -1,6 +1,7 @@
 """Breaks what runs on a peer, and checks that `status` and `doctor` report it until it is fixed."""
 import http.client
 import json
+import re
 import subprocess
 import tempfile
 from contextlib import closing
@@ -27,7 +28,7 @@ class Peer:
 
     def expect(self, code, text, *repair):
         wait_until(code, lambda: f"[{code}]" in self.run("status"))
-        assert text in self.run("doctor"), self.run("doctor")
+        assert re.search(text, self.run("doctor")), self.run("doctor")
         assert self.api(*repair)[0] < 300
         wait_until(f"{code} ends", lambda: f"[{code}]" not in self.run("status"))
 
@@ -57,7 +58,7 @@ def test_a_history_at_its_size_limit(peer):
     peer.api("PUT", "/v1/namespaces/busy", {"history": "1d", "history_bytes": 100000})
     for number in range(300):
         peer.api("PUT", "/v1/kv/busy/key", str(number) * 500)
-    peer.expect("history-short", "reaches back 0 minutes instead of 1d",
+    peer.expect("history-short", r"reaches back \d+s instead of 1d",
                 "PATCH", "/v1/namespaces/busy", {"history_bytes": 10**9})
 
 

@@ -101,7 +101,8 @@ static void survey_history(struct edge_survey *check, const struct result_space 
 {
     uint64_t reach_ms =
         check->edge->wall_ms > space->since_ms ? check->edge->wall_ms - space->since_ms : 0;
-    char text[EDGE_NUMBER_TEXT];
+    uint64_t unit_ms = reach_ms < 120000 ? 1000 : reach_ms < 7200000 ? 60000 : 3600000;
+    char reach[EDGE_NUMBER_TEXT], text[EDGE_NUMBER_TEXT];
 
     if (space->history_bytes == 0 || space->history_ms >= HISTORY_FOREVER_MS ||
         space->history_used < space->history_bytes / 4 * 3 || reach_ms >= space->history_ms / 8 * 7)
@@ -109,8 +110,9 @@ static void survey_history(struct edge_survey *check, const struct result_space 
     edge_warnings_add(
         check->warnings, "history-short", "raise its `history_bytes`, or shorten its `history`",
         "the history of the namespace %.*s is at its size limit, and reaches back "
-        "%llu minutes instead of %s",
-        (int)space->name.size, (const char *)space->name.data, (unsigned long long)reach_ms / 60000,
+        "%s instead of %s",
+        (int)space->name.size, (const char *)space->name.data,
+        edge_duration_text(reach, reach_ms < unit_ms ? unit_ms : reach_ms - reach_ms % unit_ms),
         edge_history_text(text, space->history_ms));
 }
 
