@@ -343,8 +343,10 @@ struct op_list {
      * exist at one instant, without their values. TOO_LARGE: there are more than LIST_SNAPSHOT_MAX.
      * NO_ORDER: as for OP_NSLOCK. */
     bool is_snapshot;
-    /* The items may have only their keys. The last one of a truncated page may be a tombstone. */
-    bool is_names_only;
+    /* The last item of a truncated page may be a tombstone, so that one request does not have to
+     * cross any number of deleted or expired keys. */
+    bool may_end_dead;
+    bool is_names_only;  /* with that: the items may have only their keys */
     bool is_unconfirmed; /* with that: a sequencer need not confirm its role with a quorum */
     bool marks_empty;    /* a set or map without elements is listed as a tombstone */
     bool is_raw;         /* with op.at: the heads, with `is_apart` for those that must be read */
@@ -520,7 +522,7 @@ struct op_space {
     bool is_in_place;       /* set by the node: the patch moves no keys, so its lock covers none */
     bool is_forced;         /* OP_SPACE_PUT: `replicas` may change for other namespaces too */
     bool is_dry_run;        /* OP_SPACE_PUT: it is only checked, and the result has only a status */
-    bool with_sizes; /* OP_SPACE_LIST: it counts keys, and lists every namespace that has some */
+    bool with_sizes;  /* OP_SPACE_LIST: it counts keys, and lists every namespace that has some */
     struct slice app; /* with sizes: if set, only those of this application must be up to date */
 };
 

@@ -90,6 +90,8 @@ struct quorum_list_request {
     bool is_probe;  /* only the layout matters, so a recovering peer counts, with an empty page */
     bool is_lww;    /* of concurrent values only the newest counts */
     bool is_packed; /* DONE gives the rows as `object` as well */
+    /* A truncated page without a live key is not skipped. Its only item is a tombstone. */
+    bool may_end_dead;
 };
 
 enum quorum_output_kind {

@@ -151,6 +151,7 @@ static enum resp_verdict scan_build(struct resp_call *call, const struct scan_wi
         return RESP_FAULT;
     call->op->kind = OP_LIST;
     call->op->list.limit = limit;
+    call->op->list.may_end_dead = true;
     call->op->list.is_names_only = wish->type.size == 0;
     call->op->list.marks_empty = !edge_is_strong(call->conn->edge, call->op->ns);
     return RESP_OP;

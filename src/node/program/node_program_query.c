@@ -86,6 +86,7 @@ struct op node_query_request(struct node *node, const struct node_program *progr
         op.list = (struct op_list){.prefix = name,
                                    .after = read_slice(&in, reader_left(&in)),
                                    .limit = limit,
+                                   .may_end_dead = true,
                                    .is_names_only = true,
                                    .is_unconfirmed = program->task != NULL};
         return op;

@@ -133,6 +133,7 @@ void node_list_page(struct node *node, struct node_task *task, struct op_list *l
                                           .is_lww =
                                               node_space_is_lww(node, task->op.ns, SLICE_NONE),
                                           .is_packed = task->kind == TASK_SPAN,
+                                          .may_end_dead = list->may_end_dead && !task->done,
                                           .limit = list->limit ? list->limit : LIST_LIMIT_DEFAULT};
     enum status status;
 

@@ -12,8 +12,8 @@
  *      merged   a  b  c                   (more)
  *
  * Only keys whose winner is a value that has not expired are listed. If a page had nothing but
- * tombstones the next is asked for at once: whoever pages through always finds a key to go on
- * behind, or the end.
+ * tombstones, the next is requested at once, so the caller always gets a key to continue after, or
+ * the end. With `may_end_dead`, that key is the page's last tombstone instead.
  *
  * Most peers pass over what their index knows to be gone: 60,000 expired keys cost no page. But an
  * owner that missed the last write lists what it replaced. So a key that fewer list than a read
@@ -135,6 +135,7 @@ static void list_fill(struct quorum_op *op, const struct quorum_list_request *re
     listing->is_probe = request->is_probe;
     listing->is_lww = request->is_lww;
     listing->is_packed = request->is_packed;
+    listing->may_end_dead = request->may_end_dead;
     if (request->may_miss >= request->peer_count) /* somebody must answer */
         listing->may_miss = (uint16_t)(request->peer_count - 1);
     listing->peer_count = request->peer_count;
@@ -343,6 +344,9 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
     }
     if (is_bounded)
         *reach = bound;
+    if (is_bounded && count == 0 && listing->may_end_dead)
+        quorum->items[count++] = (struct quorum_item){
+            .key = bound, .winner.kind = CRDT_TOMBSTONE, .next_expiry_ms = UINT64_MAX};
     return count;
 }
 

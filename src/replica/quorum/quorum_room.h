@@ -78,6 +78,7 @@ struct quorum_listing {
     bool is_probe;                    /* as in the request */
     bool is_lww;                      /* of concurrent values only the newest counts */
     bool is_packed;                   /* rows are wanted as they would be told to a peer */
+    bool may_end_dead;                /* as in the request */
     uint16_t prefix_size, after_size; /* bytes */
     uint8_t prefix[KEY_SIZE_MAX];
     uint8_t after[KEY_SIZE_MAX];

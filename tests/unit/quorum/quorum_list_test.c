@@ -55,6 +55,7 @@ static void give(uint64_t from, bool is_last)
 
 static const uint64_t peers[] = {1, 2, 3, 4, 5};
 static uint8_t copies_min;
+static bool may_end_dead;
 
 static enum status begin(uint16_t count, uint16_t may_miss, uint32_t limit, unsigned reachable)
 {
@@ -67,7 +68,8 @@ static enum status begin(uint16_t count, uint16_t may_miss, uint32_t limit, unsi
                                                 .is_reachable = is_reachable,
                                                 .peer_count = count,
                                                 .may_miss = may_miss,
-                                                .copies_min = copies_min};
+                                                .copies_min = copies_min,
+                                                .may_end_dead = may_end_dead};
 
     for (unsigned i = 0; i < 5; i++)
         is_reachable[i] = (reachable >> i & 1) != 0;
@@ -78,7 +80,7 @@ static enum status begin(uint16_t count, uint16_t may_miss, uint32_t limit, unsi
 FIXTURE(setup)
 {
     bench_init(&bench, 4);
-    has_passed = false;
+    has_passed = may_end_dead = false;
     copies_min = 0;
     return 0;
 }
@@ -190,6 +192,20 @@ TEST_ANEW(test_tombstones_do_not_end_a_listing)
     give(1, true);
     bench_expect(&bench, "done:0");
     assert_string_equal(bench.items, "c/1/4 ");
+}
+
+/* The page of peer 2 says nothing about the keys after "b". */
+TEST_ANEW(test_a_page_of_tombstones_may_end_with_its_last_one)
+{
+    may_end_dead = true;
+    assert_int_equal(begin(3, 1, 2, 7), STATUS_OK);
+    bench_expect(&bench, "list:1 list:2 list:3");
+    row_with("b", 7, 1, NULL);
+    give(2, false);
+    row_with("c", 7, 1, NULL);
+    give(1, false);
+    bench_expect(&bench, "done:0");
+    assert_string_equal(bench.items, "b/0/0 ...");
 }
 
 /* However few keys are asked for, many that are gone are passed in a few pages. */

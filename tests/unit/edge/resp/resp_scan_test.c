@@ -57,6 +57,7 @@ TEST(test_a_together_database_continues_a_scan_with_at_least_100_names)
     snprintf(line, sizeof line, "SCAN %llu COUNT 1 TYPE string", cursor);
     assert_true(redis_ask(&client, line));
     assert_true(client.op.list.limit == 100 && !client.op.list.is_names_only);
+    assert_true(client.op.list.may_end_dead);
     client_close(&client);
 }
 
