@@ -24,6 +24,7 @@ static void names_done(struct node *node, struct node_task *child,
 {
     struct node_task *task = node_task_find(node, child->parent);
     struct crdt_object *answer = &node->object_a;
+    uint64_t left_us = child->deadline > node->now ? child->deadline - node->now : 0;
     struct result_list list;
 
     node_task_end(node, child);
@@ -41,6 +42,8 @@ static void names_done(struct node *node, struct node_task *child,
     } else if (outcome->status == STATUS_DEADLINE || outcome->status == STATUS_UNREACHABLE) {
         node_task_fail(node, task, outcome->status);
     } else {
+        if (task->op.timeout_ms == 0)
+            node_task_timed(node, task, (uint32_t)(left_us / 1000) + 1);
         names_fall_back(node, task);
     }
 }
@@ -58,6 +61,9 @@ void node_names_begin(struct node *node, struct node_task *task)
         return;
     }
     node_task_go(task, STEP_BARRIER);
+    /* The child times out for both, because a busy sequencer may extend its deadline. */
+    if (task->op.timeout_ms == 0)
+        heap_remove(&node->timers, &task->timer.in_timers);
     node_task_child(child, names_done, task->id, 0);
     child->retry.is_enabled = true;
     node_task_begin(node, child);
