@@ -15,8 +15,10 @@
 
 #define WALK_ROWS_MAX (4 * LIST_SNAPSHOT_MAX) /* including deleted and expired keys */
 #define PAGE_ROWS_MAX 50000u                  /* the same, after which a page ends early */
+#define PAGE_US INSTANT_MS(500)               /* it also does after this time */
 #define WALK_PAGE_MIN 32u
 #define WALKS_MAX 64u
+#define LONG_WALK_US INSTANT_MS(100) /* after which a walk sends keep-alives */
 /* Up to so many keys are counted by a walk, which leaves out those that have expired. */
 #define COUNT_WALKED_MAX 10000u
 #define REPLY_FIXED 5u
@@ -34,6 +36,7 @@ struct log_walk {
     struct list waiter; /* the task, unless it has ended */
     uint64_t read;      /* the id of the read in flight */
     uint64_t epoch;     /* of the trust on which it relies */
+    instant started;
     enum walk_mode mode;
     uint32_t limit;
     uint32_t rows, live;        /* read so far; those that had not expired then */
@@ -239,6 +242,7 @@ static bool walk_begin(struct node *node, struct node_log *log, struct node_task
         return false;
     *walk = (struct log_walk){
         .epoch = log->epoch, .mode = mode, .limit = limit, .request = blob_keep(task->op.kv.body)};
+    walk->started = node->now;
     walk->prefix = slice_of(walk->request->data + in.at - prefix_size, prefix_size);
     walk->after = slice_of(walk->request->data + in.at, reader_left(&in));
     list_init(&walk->waiter);
@@ -385,6 +389,14 @@ static void walk_take(struct node *node, struct log_walk *walk, const struct sto
     walk->found.size += out.size;
 }
 
+static bool walk_continues(const struct node *node, const struct log_walk *walk)
+{
+    if (walk->mode != WALK_PAGE)
+        return walk->rows < WALK_ROWS_MAX && walk->live <= walk->limit;
+    return walk->rows < PAGE_ROWS_MAX && walk->live < walk->limit &&
+           node->now < walk->started + PAGE_US;
+}
+
 void node_log_names_loaded(struct node *node, struct node_read *read, const struct event *event)
 {
     struct node_log *log = node_log_find(node, blob_slice(read->row_key));
@@ -402,13 +414,13 @@ void node_log_names_loaded(struct node *node, struct node_read *read, const stru
                            !(is_last || (event->loaded.status == STATUS_OK && count > 0));
     for (uint32_t i = 0; walk && !walk->is_failed && i < count; i++)
         walk_take(node, walk, &event->loaded.rows[i]);
-    if (walk && !walk->is_failed && !is_last &&
-        walk->rows < (walk->mode == WALK_PAGE ? PAGE_ROWS_MAX : WALK_ROWS_MAX) &&
-        walk->live < walk->limit + (walk->mode != WALK_PAGE)) {
+    if (walk && !walk->is_failed && !is_last && walk_continues(node, walk)) {
         struct store_range range = walk_range(walk, node_key_after(node, last));
 
         node_read_page(node, read, &range);
         walk->read = read->ticket;
+        if (node->now >= walk->started + LONG_WALK_US)
+            node_log_keep_alive(node, log);
         return;
     }
     node_read_end(node, read);

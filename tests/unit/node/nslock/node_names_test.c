@@ -119,6 +119,47 @@ TEST(test_a_sequencer_that_has_missed_entries_does_not_list_its_own_index)
     net_delete(net);
 }
 
+TEST(test_a_page_does_not_cross_all_expired_keys)
+{
+    struct net *net = names_net(3, 0);
+    struct op put = strong_op(OP_PUT, "v");
+    struct op page = {
+        .kind = OP_LIST, .ns = NS, .list = {.may_end_dead = true, .is_names_only = true}};
+    char key[16];
+
+    put.kv.ttl_ms = 60000;
+    for (unsigned i = 0; i < 4 * SCAN_ROWS_MAX; i++) {
+        put.key = slice_of(key, (size_t)snprintf(key, sizeof key, "k%05u", i));
+        (void)names_do(net, 0, &put);
+    }
+    for (unsigned peer = 0; peer < 3; peer++)
+        net->peers[peer].node->config.gc_interval_ms = 0;
+    net_run(net, 61000);
+    net->delay_ms = 200;
+    assert_true(names_do(net, together_owner(net, 0), &page)->is_truncated);
+    assert_int_equal(net->reply.items, 1); /* the key after which it continues */
+    net_delete(net);
+}
+
+/* Every read of the index takes 40 ms here. */
+TEST(test_a_walk_may_take_longer_than_the_default_timeout)
+{
+    struct net *net = names_net(3, 16 * SCAN_ROWS_MAX);
+    struct op timed = SNAPSHOT;
+
+    net->delay_ms = 40;
+    for (unsigned peer = 0; peer < 3; peer++)
+        net->peers[peer].node->config.request_timeout_ms = timed.timeout_ms = 600;
+    for (unsigned peer = 0; peer < 3; peer++) {
+        assert_int_equal(names_do(net, peer, &SNAPSHOT)->items, 16 * SCAN_ROWS_MAX);
+        assert_int_equal(net_metric(net, peer, METRIC_LOG_TAKEOVERS),
+                         peer == together_owner(net, 0));
+        net_run(net, 2000);
+    }
+    assert_int_equal(net_do(net, 0, &timed)->status, STATUS_DEADLINE);
+    net_delete(net);
+}
+
 TEST(test_a_damaged_index_is_not_relied_on)
 {
     struct net *net = names_net(3, 3);
