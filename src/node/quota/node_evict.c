@@ -14,6 +14,7 @@
 #define SAMPLE_SLOTS_MAX 8192u     /* slots that are searched for one sample */
 #define SAMPLES 4u                 /* that are tried for one eviction */
 #define RETRY_US INSTANT_MS(20)    /* after a sample without a suitable key, or a failure */
+#define BUSY_US INSTANT_MS(500)    /* a shorter pause of eviction does not release the writers */
 #define DELETE_US INSTANT_S(5)     /* the timeout of a delete */
 #define LOCAL_ROWS_US INSTANT_S(2) /* until the local rows of a deleted key should be gone */
 
@@ -132,7 +133,10 @@ static void evict_start(struct node *node, struct evictor *evictor, uint32_t at,
         op.kv.returns_value = true; /* it goes to the same sequencer as EXPIRE and PERSIST */
         op.kv.is_multi_row = crdt_object_types(object) & CRDT_ROOT_TYPES;
     }
-    task = node_own_task(node, &op, node->now + DELETE_US);
+    /* Several namespaces may evict at once, and must leave tasks for their clients. */
+    task = node_tasks_active(node) < node_tasks_max(node) / 4 * 3
+               ? node_own_task(node, &op, node->now + DELETE_US)
+               : NULL;
     if (!task) {
         evict_release(node, evictor, &evictor->victims[at], false);
         return;
@@ -284,8 +288,9 @@ static uint64_t evict_in_flight(struct node *node, struct evictor *evictor)
     return bytes;
 }
 
-/* Starts evictions until `excess` bytes are in flight, or all slots are in use. */
-static void evict_some(struct node *node, struct node_quota *quota, uint64_t excess)
+/* Starts evictions until `excess` bytes are in flight, or all slots are in use. Returns whether any
+ * are in flight. */
+static bool evict_some(struct node *node, struct node_quota *quota, uint64_t excess)
 {
     struct evictor *evictor = quota->evictor;
     uint64_t in_flight = evict_in_flight(node, evictor);
@@ -300,11 +305,12 @@ static void evict_some(struct node *node, struct node_quota *quota, uint64_t exc
         if (!entry || !evict_read(node, evictor, i, SLICE_NONE)) {
             evictor->victims[i].id = 0;
             evictor->retry_at = node->now + RETRY_US;
-            return;
+            break;
         }
         entry->is_victim = true;
         in_flight += entry->bytes;
     }
+    return in_flight > 0;
 }
 
 void node_evict_tick(struct node *node, struct node_quota *quota)
@@ -317,8 +323,8 @@ void node_evict_tick(struct node *node, struct node_quota *quota)
     else if (evictor->use_count > 0)
         node_wake_by(node, SUBSYSTEM_QUOTAS, evictor->uses_due);
     excess = node_evict_excess(node, quota);
-    if (node->now >= evictor->retry_at)
-        evict_some(node, quota, excess);
+    if (node->now >= evictor->retry_at && evict_some(node, quota, excess))
+        evictor->busy_until = node->now + BUSY_US;
     if (excess > 0)
         node_wake_by(node, SUBSYSTEM_QUOTAS, node->now + RETRY_US);
 }

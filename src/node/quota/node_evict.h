@@ -15,7 +15,7 @@
 #include "runtime/node_core.h"
 
 #define EVICT_SLOTS_MAX (1u << 22) /* of an index: 96 MiB for 3 million keys */
-#define EVICT_VICTIMS_MAX 128u     /* evictions in flight per namespace */
+#define EVICT_VICTIMS_MAX 512u     /* evictions in flight per namespace */
 #define EVICT_USES_MAX 512u        /* ids in one message */
 #define EVICT_TICK_US INSTANT_MS(10)
 #define EVICT_PREFIX_MASK (UINT64_MAX << (64 - 8 * HASH_PREFIX_SIZE))
@@ -68,7 +68,8 @@ struct evictor {
     uint64_t cut;                 /* how much of summed_part this peer should evict */
     uint32_t longest_idle;        /* ticks: the idle time of the oldest key in that sum */
     instant summed_at;
-    instant retry_at; /* no key is chosen before this */
+    instant retry_at;   /* no key is chosen before this */
+    instant busy_until; /* a moment after evictions were last in flight */
     struct evict_victim victims[EVICT_VICTIMS_MAX];
     uint64_t uses[EVICT_USES_MAX]; /* ids that have not been reported yet */
     uint32_t use_count;

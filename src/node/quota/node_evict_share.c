@@ -7,6 +7,7 @@
 #include "node_quota_impl.h"
 
 #define OVERSHOOT_SHARE 64u     /* a peer may evict this fraction of the quota too much */
+#define SLACK_SHARE 8u          /* writes wait if the excess is above this fraction of the quota */
 #define SUM_AGE_US INSTANT_S(3) /* an older sum says nothing about the keys of other peers */
 #define LARGE_SHARE 8u /* a key above this fraction of the quota waits until it is the oldest */
 #define WAITING_MAX (UINT64_C(128) << 20) /* excess for which it waits; at most twice the quota */
@@ -77,22 +78,39 @@ void node_evict_divide(const struct node *node, struct node_quota *quota, struct
     sum->cut = own.cut;
 }
 
-uint64_t node_evict_excess(const struct node *node, const struct node_quota *quota)
+/* Returns by how much this peer would exceed its allowance with `more` bytes. */
+static uint64_t share_excess(const struct node *node, const struct node_quota *quota, uint64_t more)
 {
     const struct evictor *evictor = quota->evictor;
     uint64_t limit = node_quota_share(node, quota), whole = evictor->summed;
     uint64_t reported = (int64_t)evictor->summed_part > 0 ? evictor->summed_part : 0;
     uint64_t others = whole > reported ? whole - reported : 0, nearly_full = limit - limit / 16;
     uint64_t allowed = others > 0 ? share_scale(limit, reported, others + reported) : limit;
+    uint64_t part = quota->part + more;
 
-    if (!evictor->is_active || !evictor->has_sum || (int64_t)quota->part <= 0)
+    if (!evictor->is_active || !evictor->has_sum || (int64_t)part <= 0)
         return 0;
     if (whole > limit)
         allowed = reported > evictor->cut ? reported - evictor->cut : 0;
     /* A few large writes can exceed the allowance of one peer while the namespace has space. */
     else if (others + allowed < nearly_full)
         allowed = nearly_full - others;
-    return quota->part > allowed ? quota->part - allowed : 0;
+    return part > allowed ? part - allowed : 0;
+}
+
+uint64_t node_evict_excess(const struct node *node, const struct node_quota *quota)
+{
+    return share_excess(node, quota, 0);
+}
+
+/* Writes wait only for what is making progress: evictions, or their own way into the rows. */
+bool node_evict_is_behind(const struct node *node, struct slice ns, uint64_t unstored)
+{
+    const struct node_quota *quota = node_quota_of(node, ns);
+    uint64_t slack = quota ? node_quota_share(node, quota) / SLACK_SHARE : 0;
+
+    return quota && quota->evictor && share_excess(node, quota, unstored) > slack &&
+           (unstored > slack || node->now < quota->evictor->busy_until);
 }
 
 uint32_t node_evict_longest_idle(const struct node *node, const struct evictor *evictor)
@@ -120,11 +138,14 @@ bool node_evict_is_due(const struct node *node, const struct node_quota *quota,
 {
     const struct evictor *evictor = quota->evictor;
     uint64_t limit = node_quota_share(node, quota);
+    /* If this peer reports all keys, no other peer has older ones. */
+    uint64_t idle_min = evictor->summed_part == evictor->summed
+                            ? 0
+                            : share_idle_min(evictor->longest_idle, limit, evictor->summed);
 
     if (entry->bytes > excess + limit / OVERSHOOT_SHARE)
         return false;
     return node->now > evictor->summed_at + SUM_AGE_US ||
-           (node_evict_clock(node) - entry->used >=
-                share_idle_min(evictor->longest_idle, limit, evictor->summed) &&
+           (node_evict_clock(node) - entry->used >= idle_min &&
             !share_waits(node, evictor, entry, limit));
 }

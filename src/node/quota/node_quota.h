@@ -106,6 +106,12 @@ bool node_evict_permits(const struct node *node, const struct op *op,
 bool node_evict_permits_row(const struct node *node, struct slice row_key,
                             const struct crdt_object *object);
 
+/* --- node_evict_share.c */
+
+/* Returns whether writes that add data should wait until this peer has evicted more. `unstored`
+ * is the size of the accepted writes that are not in its rows yet. */
+bool node_evict_is_behind(const struct node *node, struct slice ns, uint64_t unstored);
+
 /* --- node_evict_use.c */
 
 /* Records that a request has used its key, if the namespace evicts. */
