@@ -44,6 +44,11 @@ enum status node_log_admit(struct node *node, struct node_log *log, struct node_
     request.consistency = CONSISTENCY_QUORUM;
     if (!quorum_is_possible(&request))
         return STATUS_UNREACHABLE;
+    if (node_op_is_direct(&task->op) && task->coord.adds_data &&
+        node_log_awaits_eviction(node, log, task)) {
+        list_push_back(&log->waiters, &task->in_load);
+        return STATUS_COLD;
+    }
     if (log_is_ready(node, log))
         return STATUS_OK;
     /* A request that was rolled back to wait for a key has already had its turn in this queue. */

@@ -158,6 +158,10 @@ bool node_log_hold(struct node *node, struct node_log *log, struct log_hold *hol
                    uint64_t pause_us);
 /* Notifies the entry peers that the log is making progress, so that their requests keep waiting. */
 void node_log_keep_alive(struct node *node, struct node_log *log);
+/* Returns whether a direct request that adds data must wait until eviction has caught up. If so,
+ * node_log_admit queues it once its coord.adds_data is set. */
+bool node_log_awaits_eviction(struct node *node, struct node_log *log,
+                              const struct node_task *task);
 /* Counts the work of a request (script.h) towards its namespace's share of this loop iteration. */
 void node_log_charge(struct node *node, struct node_log *log, uint64_t work);
 

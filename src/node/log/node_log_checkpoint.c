@@ -14,7 +14,6 @@
 #define ROWS_PER_ENTRY 256u /* more than it has changed keys */
 #define ROWS_PER_BARRIER 1024u
 #define CHEAP_SIZE 1024u        /* bytes by which a cheap row may exceed twice its changes */
-#define ROW_QUOTA_SIZE 256u     /* bytes that a row may take apart from its changes */
 #define IDLE_US INSTANT_MS(200) /* without any change, after which cheap rows are written */
 #define CHEAP_AGE_US INSTANT_S(10)
 #define UNCHANGED_US INSTANT_S(5) /* after which any row is written */
@@ -148,15 +147,15 @@ bool node_log_is_overdue(const struct node *node, const struct node_log *log,
  * rows. */
 static bool checkpoint_may_wait(struct node *node, const struct node_log *log)
 {
-    const struct log_redo *redo = &log->redo;
+    uint64_t growth = 4 * log_dirty_bytes(log);
     struct space_settings settings;
 
     node_space_settings(node, log->ns, &settings);
     return log->keys != LOG_KEYS_UNKNOWN && settings.consistency != CONSISTENCY_ONE &&
            !node_watch_has_namespace(node, log->ns) &&
            !(node_notify_classes(node, log->ns) & NOTIFY_EXPIRED) &&
-           node_quota_has_space(node, log->ns,
-                                4 * (redo->dirty_size + redo->dirty_count * ROW_QUOTA_SIZE));
+           node_quota_has_space(node, log->ns, growth) &&
+           !node_evict_is_behind(node, log->ns, growth);
 }
 
 /* Returns whether a key has waited long enough. A row that is much larger than its changes waits

@@ -2,6 +2,7 @@
  * (docs/internals/log.md#long-requests). Each gets a limited amount of work in a loop iteration. A
  * request that needs more pauses, and holds the log of its namespace meanwhile. */
 #include "node_log_impl.h"
+#include "quota/node_quota.h"
 
 #define ITERATION_WORK 1000000u    /* units (script.h), after which no request begins: 10 ms */
 #define HELD_SIZE_MAX (512u << 20) /* bytes of all paused requests */
@@ -11,6 +12,9 @@
 #define SLOW_ROUND_US INSTANT_S(1) /* after which another owner may do better */
 #define OVERLOAD_US INSTANT_S(1)
 #define EXCUSED_US_MAX INSTANT_S(3)
+#define EVICTION_POLL_US INSTANT_MS(20)
+#define EVICTION_WAIT_US INSTANT_S(20) /* then a request runs anyway */
+#define EVICTION_LEFT_US INSTANT_S(1)  /* the same, before its deadline */
 
 static void hold_continue_by(struct node *node, struct node_log *log, instant when)
 {
@@ -89,6 +93,30 @@ void node_log_keep_alive(struct node *node, struct node_log *log)
         return;
     node_forward_extend(node, node->self, log->ns, excused_us);
     hold_notify(node, &notice);
+}
+
+/* Returns about how much the rows grow at most when all accepted changes are in them. */
+static uint64_t hold_unstored(const struct node_log *log)
+{
+    uint64_t bytes = log_dirty_bytes(log) + log->queued_size +
+                     (log->proposed ? log->proposed->size : 0) +
+                     (log->chosen ? log->chosen->size : 0);
+
+    list_each (const struct log_entry, entry, &log->installed, in_log)
+        bytes += entry->size;
+    return bytes;
+}
+
+bool node_log_awaits_eviction(struct node *node, struct node_log *log, const struct node_task *task)
+{
+    if (!node_has_quotas(node) || node->now >= task->started + EVICTION_WAIT_US ||
+        node->now + EVICTION_LEFT_US >= task->deadline ||
+        !node_evict_is_behind(node, log->ns, hold_unstored(log)))
+        return false;
+    hold_continue_by(node, log, node->now + EVICTION_POLL_US);
+    if (node->now >= task->started + ALIVE_US)
+        node_log_keep_alive(node, log);
+    return true;
 }
 
 instant node_log_break_silence(struct node *node, const struct node_log *log)

@@ -271,6 +271,14 @@ static inline uint64_t node_log_redo_needed(const struct node_log *log)
                : list_entry(redo->dirty.next, struct log_row, in_dirty)->first_page;
 }
 
+#define LOG_ROW_QUOTA_SIZE 256u /* bytes that a row may take apart from its changes */
+
+/* Returns about how much the rows grow at most when all dirty keys are checkpointed. */
+static inline uint64_t log_dirty_bytes(const struct node_log *log)
+{
+    return log->redo.dirty_size + (uint64_t)log->redo.dirty_count * LOG_ROW_QUOTA_SIZE;
+}
+
 /* Changes go missing only if most replicas were lost. Keys then continue from what is left. */
 static inline void log_note_loss(struct node_log *log)
 {

@@ -100,6 +100,10 @@ static void direct_await(struct direct *direct)
     struct direct_key *key = direct->lacking ? direct->lacking : direct->blocked;
     struct op op = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .is_brief = true};
 
+    if (direct->awaits_eviction) {
+        node_direct_begin(node, task);
+        return;
+    }
     if (direct->is_asking) {
         task->retry.waits++;
         node_task_pause_for(node, task, QUERY_POLL_US); /* the answer ends the pause */
@@ -199,7 +203,7 @@ static enum status direct_execute(struct direct *direct)
 }
 
 /* Commits the changes and the reply of a request that has run with this status. Returns its
- * verdict, and sets `has_changed`. */
+ * verdict, and sets `has_changed`. COLD: it must wait for eviction. */
 static enum status direct_commit(struct direct *direct, enum status status, bool *has_changed)
 {
     struct buffer *reply = &direct->reply;
@@ -211,6 +215,12 @@ static enum status direct_commit(struct direct *direct, enum status status, bool
     status = keeps_changes                   ? node_direct_prepare(direct, &commit)
              : status == STATUS_NOT_MODIFIED ? STATUS_OK
                                              : status;
+    /* A request is rolled back only once for that, and not after it has stored chunks. */
+    if (status == STATUS_OK && commit.adds_data && !task->coord.adds_data &&
+        list_is_empty(&direct->holders) && node_log_awaits_eviction(node, direct->log, task)) {
+        task->coord.adds_data = direct->awaits_eviction = true;
+        return STATUS_COLD;
+    }
     if (status == STATUS_OK && keeps_changes && task->op.kv.update == UPDATE_PROGRAM &&
         node->value_type->wants_used(task->op.kv.body))
         node_direct_put_used(direct, reply);
@@ -321,7 +331,7 @@ static void direct_advance(struct direct *direct)
     if (direct->has_asked && status != STATUS_COLD)
         node_query_forget(node, task);
     if (status != STATUS_COLD)
-        task->coord.verdict = direct_commit(direct, status, &has_changed);
+        status = task->coord.verdict = direct_commit(direct, status, &has_changed);
     node_chunks_end(node, &direct->holders, has_changed ? CHUNKS_UNKNOWN : CHUNKS_NOT_SENT);
     is_confirmed = status != STATUS_COLD && direct_is_confirmed(direct);
     node_direct_release(direct); /* the following may run other requests on its keys */
@@ -395,6 +405,7 @@ void node_direct_begin(struct node *node, struct node_task *task)
     enum log_request request;
     struct log_reply reply;
 
+    task->coord.adds_data |= task->op.kv.body.size >= STORED_SIZE_MIN; /* it may store chunks */
     if (!node_space_is_together(node, task->op.ns))
         status = task->kind == TASK_OP ? STATUS_LAYOUT : STATUS_UNSUPPORTED;
     else if (node_strong_open(node) && (log = node_log_of(node, task->op.ns)))

@@ -1,4 +1,5 @@
 /* node_evict_test.c: what a namespace that evicts deletes, and what it keeps. */
+#include "log/log_net.h"
 #include "quota_net.h"
 
 #define QUOTA 30000u
@@ -426,4 +427,57 @@ TEST(test_random_eviction_ignores_age)
     assert_in_range(cache_count(net, "k", 0, 50), 4, 22);
     assert_in_range(cache_count(net, "k", 0, 100), 18, QUOTA / 1000);
     net_delete(net);
+}
+
+/* --- writers that are faster than eviction */
+
+#define WRITERS 8u
+#define LARGE_QUOTA 1000000u
+
+/* Starts a script that creates 200 keys, which take about 4 % of LARGE_QUOTA. */
+static ticket cache_burst(struct net *net, unsigned peer, unsigned number)
+{
+    char source[128];
+    struct op op;
+
+    (void)snprintf(source, sizeof source,
+                   "for i = 1, 200 do redis.call('set', '%u-' .. i, string.rep('v', 100)) end",
+                   number);
+    op = log_program(source);
+    return net_ask(net, peer, &op);
+}
+
+TEST(test_N7_fast_writers_wait_for_eviction_and_readers_do_not)
+{
+    struct op op = settings_op(EVICTION_ANY_KEY, CONFLICT_STRONG);
+    ticket bursts[WRITERS] = {0};
+    const struct node_quota *quota;
+    struct log_net log;
+    unsigned count = 0;
+    instant asked;
+
+    net_operations_max = 1024;
+    log = log_net(3);
+    net_operations_max = 64;
+    op.ns = slice_text(LOCKS);
+    op.space.settings.quota = LARGE_QUOTA;
+    assert_int_equal(net_do(log.net, 0, &op)->status, STATUS_OK);
+    net_run(log.net, 3000);
+    quota = log.net->peers[log.owners[0]].node->state.quotas->items;
+    log.net->delay_ms = 50; /* a writer waits for longer than its timeout */
+    for (unsigned ms = 0; count < 80; ms++, net_run(log.net, 1)) {
+        assert_true(ms < 200000); /* a write that has failed is never `answered` */
+        assert_in_range(quota->part, 0, LARGE_QUOTA / 4 * 5);
+        for (unsigned i = 0; i < WRITERS; i++)
+            if (bursts[i] == 0 || log.net->answered[bursts[i] % NET_ANSWERS] != 0)
+                bursts[i] = cache_burst(log.net, i % 3, count++);
+    }
+    asked = log.net->now;
+    (void)log_run(log, 1, "return redis.call('get', 'k')");
+    assert_in_range(log.net->now - asked, 0, INSTANT_MS(600));
+    net_run(log.net, 30000);
+    for (unsigned i = 0; i < WRITERS; i++)
+        assert_true(log.net->answered[bursts[i] % NET_ANSWERS] != 0);
+    assert_in_range(quota->part, LARGE_QUOTA / 10 * 9, LARGE_QUOTA);
+    net_delete(log.net);
 }
