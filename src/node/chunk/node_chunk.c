@@ -41,6 +41,7 @@ struct chunk_entry {
 struct round_chunks {
     struct chunk_entry *all;
     uint32_t count, capacity;
+    uint32_t loaded;            /* that the value type has found in memory so far */
     uint32_t last;              /* index of the last hit; chunks are mostly read in order */
     uint32_t next, in_flight;   /* the next one to request; open requests */
     enum chunk_state requested; /* the state of those that are being transferred */
@@ -187,6 +188,7 @@ static bool chunk_read(void *context, const uint8_t name[CHUNK_NAME_SIZE], struc
         chunk->bytes =
             node_chunk_get(reader->node, round->hash_prefix, round->op.ns, round->op.key, name);
         chunk->state = chunk->bytes ? CHUNK_LOADED : CHUNK_MISSING;
+        round->round.chunks->loaded += chunk->bytes != NULL;
     }
     *bytes = chunk->bytes ? blob_slice(chunk->bytes) : SLICE_NONE;
     return chunk->bytes != NULL;
@@ -560,6 +562,11 @@ enum chunks_progress node_chunks_write(struct node *node, struct node_task *roun
                                        node_task_done *done)
 {
     return chunks_begin(node, round, CHUNK_NEW, done);
+}
+
+uint32_t node_chunks_loaded(const struct node_task *round)
+{
+    return round->round.chunks ? round->round.chunks->loaded : 0;
 }
 
 bool node_chunks_are_missing(const struct node_task *round)

@@ -47,6 +47,8 @@ enum chunks_progress node_chunks_write(struct node *node, struct node_task *roun
 struct node_task *node_chunk_done(struct node *node, struct node_task *child,
                                   const struct node_outcome *outcome);
 enum status node_chunks_status(const struct node_task *round);
+/* Returns how many chunks the round has read. */
+uint32_t node_chunks_loaded(const struct node_task *round);
 /* Returns whether a round lacks chunks, has changed none, and has had no failed transfer. */
 bool node_chunks_are_missing(const struct node_task *round);
 /* Returns whether the new chunks were created so long ago that they may have been deleted. */

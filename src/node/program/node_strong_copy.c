@@ -144,6 +144,7 @@ enum status node_direct_apply(void *context, struct slice name, struct slice ste
     struct node_task *step = direct->step, *round;
     const void *savepoint;
     enum status status;
+    uint32_t loaded;
     uint64_t floor;
 
     if (!key)
@@ -163,6 +164,7 @@ enum status node_direct_apply(void *context, struct slice name, struct slice ste
     step->coord.next.stamp = node_together_version(node, direct->log, step, floor);
     answers.open = direct_open_value(key);
     savepoint = node->value_type->savepoint(*answers.open);
+    loaded = node_chunks_loaded(direct->round);
     status = node_strong_run_steps(node, step, direct->round, object, &answers);
     *out = answers.bytes;
     key->chunks = direct->round->round.chunks;
@@ -185,7 +187,8 @@ enum status node_direct_apply(void *context, struct slice name, struct slice ste
     if (step->events.packed && (status == STATUS_OK || status == STATUS_NOT_MODIFIED))
         direct_note_events(direct, key, blob_slice(step->events.packed));
     blob_drop(&step->events.packed);
-    if (status != STATUS_COLD || direct->lacking_since == 0)
+    if (status != STATUS_COLD || direct->lacking_since == 0 ||
+        node_chunks_loaded(direct->round) > loaded)
         direct->lacking_since = status == STATUS_COLD ? node->now : 0;
     if (status == STATUS_COLD) {
         direct->lacking = key;

@@ -44,7 +44,7 @@ struct direct {
     struct map keys;              /* name -> struct direct_key */
     struct direct_key *blocked;   /* it needs a round first */
     struct direct_key *lacking;   /* it needs chunks */
-    instant lacking_since;     /* when the first of the steps in a row that lacked any ran, or 0 */
+    instant lacking_since;     /* since when steps have lacked chunks and found no new one, or 0 */
     struct list holders;       /* tasks with the chunks that it has created, for one key each */
     bool is_storing;           /* it waits for them */
     bool is_missing;           /* a row is being loaded */
