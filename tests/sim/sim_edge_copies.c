@@ -18,6 +18,8 @@ static const char *const MOVES[] = {
     "r('zunionstore',b,2,a,b)r('del',a)",
     "r('zinterstore',b,2,a,a,'aggregate','max')r('del',a)",
     "r('zdiffstore',a,2,a,b)",
+    "r('zrangestore',b,a,0,-1)r('del',a)",
+    "r('sort',a,'alpha','store',b)r('zrangestore',b,a,0,r('llen',b)-1)r('del',a)",
 };
 
 struct copies_set {

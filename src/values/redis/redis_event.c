@@ -133,15 +133,9 @@ void redis_step_report(uint8_t *step, enum key_event event)
 
 void redis_step_within(uint8_t *step, struct slice command, struct slice whole)
 {
-    bool is_sort = redis_word(whole, "sort");
-
     if (redis_word(command, "restore") && !redis_word(whole, "exec"))
         redis_step_report(step, event_named(whole));
     else if (redis_word(command, "del") &&
              (redis_word(whole, "rename") || redis_word(whole, "renamenx")))
         redis_step_report(step, KEY_EVENT_RENAME_FROM);
-    else if (is_sort && redis_word(command, "rpush"))
-        redis_step_report(step, KEY_EVENT_SORTSTORE);
-    else if (is_sort && (redis_word(command, "unlink") || redis_word(command, "rpushx")))
-        redis_step_report(step, KEY_EVENT_NONE);
 }

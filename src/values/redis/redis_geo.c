@@ -1,5 +1,6 @@
 /* redis_geo.c: commands about places on earth: a sorted set whose scores are their numbers
  * (redis_earth.h). */
+#include "ensure.h"
 #include "redis_earth.h"
 #include "redis_zset.h"
 
@@ -200,8 +201,8 @@ struct geo_search {
     struct earth_shape shape;
     double metres; /* of a unit */
     unsigned has;
-    int64_t count; /* 0: all */
-    struct geo_found *found;
+    int64_t count;           /* 0: all */
+    struct geo_found *found; /* owned */
     uint64_t found_count, found_room;
 };
 
@@ -335,17 +336,12 @@ static uint32_t geo_option(struct redis_call *call, uint32_t at, struct geo_sear
     return 0;
 }
 
-static void geo_keep(struct redis_call *call, struct geo_search *search,
-                     const struct geo_found *found)
+static void geo_keep(struct geo_search *search, const struct geo_found *found)
 {
     if (search->found_count == search->found_room) {
-        uint64_t room = 2 * search->found_room + 16;
-        struct geo_found *all = redis_room(call, room * sizeof *all);
-
-        if (search->found_count > 0)
-            memcpy(all, search->found, search->found_count * sizeof *all);
-        search->found = all;
-        search->found_room = room;
+        search->found_room = 2 * search->found_room + 16;
+        search->found = realloc(search->found, search->found_room * sizeof *found);
+        ensure(search->found);
     }
     search->found[search->found_count++] = *found;
 }
@@ -370,7 +366,7 @@ static void geo_look(struct redis_call *call, struct geo_search *search)
 
             call->value->visits += search->shape.vertex_count;
             if (earth_holds(&search->shape, found.place, &found.distance))
-                geo_keep(call, search, &found);
+                geo_keep(search, &found);
             redis_seq_next(span.seq, &at);
         }
     }
@@ -392,13 +388,14 @@ static int geo_compare_down(const void *a, const void *b)
 /* Replies what GEOSEARCHSTORE stores. */
 static void geo_keep_found(struct redis_call *call, const struct geo_search *search, uint64_t count)
 {
-    struct redis_aside *aside = redis_aside_new(call, REDIS_ZSET);
+    struct buffer selection = {};
 
     array_each (const struct geo_found, found, search->found, count)
-        (void)zset_put(&aside->parts, found->member,
-                       search->has & GEO_KEPT_DISTANCE ? found->distance / search->metres
-                                                       : found->score);
-    redis_aside_tell(call, aside);
+        zset_select(&selection,
+                    (struct zset_entry){found->member, search->has & GEO_KEPT_DISTANCE
+                                                           ? found->distance / search->metres
+                                                           : found->score});
+    redis_selection_reply(call, &selection);
 }
 
 static void geo_tell(struct redis_call *call, const struct geo_search *search)
@@ -433,10 +430,11 @@ static void geo_find(struct redis_call *call, struct geo_search *search)
         geo_look(call, search);
     if (search->count > 0 && !(search->has & (GEO_ANY | GEO_DOWN)))
         search->has |= GEO_UP;
-    if (search->found_count > 1 && (search->has & (GEO_UP | GEO_DOWN)))
+    if (search->found_count > 1 && !redis_is_void(call) && (search->has & (GEO_UP | GEO_DOWN)))
         qsort(search->found, search->found_count, sizeof *search->found,
               search->has & GEO_UP ? geo_compare : geo_compare_down);
     geo_tell(call, search);
+    free(search->found);
 }
 
 /* GEOSEARCHOF is what GEOSEARCHSTORE is made of, and so on (redis_compose_set.c). */

@@ -42,6 +42,12 @@ struct redis_call {
     uint64_t samples;               /* SRANDMEMBER and the like so far: each draws other numbers */
 };
 
+/* Returns whether a chunk is missing, so that the command will run again. */
+static inline bool redis_is_void(const struct redis_call *call)
+{
+    return call->edit->chunks && call->edit->chunks->is_missing;
+}
+
 /* --- redis_table.c: a command packed as n x (size u32 | argument) */
 bool redis_call_is_sound(struct slice text);
 bool redis_call_writes(struct slice text);
@@ -303,6 +309,7 @@ struct redis_value redis_dumped(const struct redis_call *call, struct slice dump
 
 /* --- redis_window.c */
 #define WINDOW_SIZE_MAX (1u << 20)
+#define SELECTION_SIZE_MAX (64u << 20)
 /* A collection, and a position in one of its sequences. It never leaves the peer. */
 struct redis_window {
     enum redis_type type;
@@ -310,20 +317,10 @@ struct redis_window {
     uint64_t next_expiry, weight;
     uint64_t count, rank; /* the entries of the sequence, and those before the position */
 };
-
-/* --- redis_aside.c: values beside that of the key */
-struct redis_aside {
-    struct redis_call call; /* whose value it is */
-    struct redis_value value;
-    struct redis_parts parts;
-};
-/* redis_aside_new begins with nothing. redis_aside_read opens what DUMP gave of one of two types,
- * nothing being an empty one of the first; NULL: an error is replied. */
-struct redis_aside *redis_aside_new(const struct redis_call *call, enum redis_type type);
-struct redis_aside *redis_aside_read(struct redis_call *call, struct slice dump,
-                                     enum redis_type type, enum redis_type other);
-/* redis_aside_tell replies how many entries there are, and what RESTORE makes a key of. */
-void redis_aside_tell(struct redis_call *call, struct redis_aside *aside);
+/* A selection is the encoded entries that a command such as ZRANGESTORE is to store. It begins as a
+ * zeroed buffer, and stops growing once it exceeds SELECTION_SIZE_MAX. Replying frees it. */
+void redis_selection_add(struct buffer *selection, struct slice key, struct slice item);
+void redis_selection_reply(struct redis_call *call, struct buffer *selection);
 
 /* --- redis_pick.c */
 /* redis_scan answers HSCAN and its kind, redis_lot HRANDFIELD and its kind, of the first sequence.
@@ -370,6 +367,7 @@ bool reply_refuse(struct redis_call *call, const char *text);
 #define REPLY_WRONG_TYPE "WRONGTYPE Operation against a key holding the wrong kind of value"
 #define REPLY_NO_INTEGER "ERR value is not an integer or out of range"
 #define REPLY_NOT_POSITIVE "ERR value is out of range, must be positive"
+#define REPLY_SELECTION_TOO_LARGE "ERR the elements to store exceed 64 MiB"
 #define REPLY_NO_FLOAT "ERR value is not a valid float"
 
 /* --- redis_option.c */

@@ -6,10 +6,11 @@
  *
  *   a  by text, not by number       n  as they lie
  *   d  the other way round          s  they are to be stored
- *   v  replied as a value           b  by the weights that follow: `=` and a text for each element
+ *   v  replied as a selection       b  by the weights that follow: `=` and a text for each element
  *                                      as it lies, '' where there is none */
 #include <stdlib.h>
 
+#include "ensure.h"
 #include "redis_zset.h"
 
 struct sort_element {
@@ -21,8 +22,8 @@ struct sort_element {
 
 struct sort {
     bool is_text, is_down, is_left, is_stored, is_value, has_weights;
-    int64_t offset, limit; /* below 0: all */
-    struct sort_element *elements;
+    int64_t offset, limit;         /* below 0: all */
+    struct sort_element *elements; /* owned */
     uint64_t count;
 };
 
@@ -50,7 +51,8 @@ static void sort_read(struct redis_call *call, struct sort *sort)
     if (!redis_open(call, type, &parts))
         return;
     seq = &parts.seqs[type == REDIS_ZSET];
-    sort->elements = redis_room(call, (seq->count + 1) * sizeof *sort->elements);
+    sort->elements = malloc((seq->count + 1) * sizeof *sort->elements);
+    ensure(sort->elements);
     for (; redis_seq_read(seq, &at); redis_seq_next(seq, &at)) {
         struct sort_element *element = &sort->elements[sort->count];
 
@@ -123,40 +125,44 @@ static int sort_compare(const void *a, const void *b)
 static void sort_tell(struct redis_call *call, const struct sort *sort, uint64_t from,
                       uint64_t count)
 {
-    struct redis_aside *aside = redis_aside_new(call, REDIS_LIST);
-    struct redis_seq *seq = &aside->parts.seqs[0];
+    struct buffer selection = {};
 
     if (!sort->is_value)
         reply_list(call, count);
     for (uint64_t i = from; i < from + count; i++) {
         uint64_t at = sort->is_down ? sort->count - 1 - i : i;
-        struct redis_at end = redis_seq_end(seq);
 
         if (sort->is_value)
-            redis_seq_insert(seq, &end, SLICE_NONE, sort->elements[at].element);
+            redis_selection_add(&selection, SLICE_NONE, sort->elements[at].element);
         else
             reply_bulk(call, sort->elements[at].element);
     }
     if (sort->is_value)
-        redis_aside_tell(call, aside);
+        redis_selection_reply(call, &selection);
+}
+
+static void sort_run(struct redis_call *call, struct sort *sort)
+{
+    uint64_t from, count;
+
+    if (!sort->is_left && sort->count > 1)
+        qsort(sort->elements, sort->count, sizeof *sort->elements, sort_compare);
+    from = sort->offset < 0 ? 0 : (uint64_t)sort->offset;
+    from = from > sort->count ? sort->count : from;
+    count = sort->count - from;
+    count = sort->limit >= 0 && (uint64_t)sort->limit < count ? (uint64_t)sort->limit : count;
+    sort_tell(call, sort, from, count);
 }
 
 void redis_cmd_sorted(struct redis_call *call)
 {
     struct sort sort = {.count = 0};
-    uint64_t from, count;
 
     sort_letters(&sort, call->args[2]);
     if (!redis_arg_integer(call, 3, &sort.offset) || !redis_arg_integer(call, 4, &sort.limit))
         return;
     sort_read(call, &sort);
-    if (!sort.elements || (!sort.is_left && !sort_weigh(call, &sort)))
-        return;
-    if (!sort.is_left && sort.count > 1)
-        qsort(sort.elements, sort.count, sizeof *sort.elements, sort_compare);
-    from = sort.offset < 0 ? 0 : (uint64_t)sort.offset;
-    from = from > sort.count ? sort.count : from;
-    count = sort.count - from;
-    count = sort.limit >= 0 && (uint64_t)sort.limit < count ? (uint64_t)sort.limit : count;
-    sort_tell(call, &sort, from, count);
+    if (sort.elements && !redis_is_void(call) && (sort.is_left || sort_weigh(call, &sort)))
+        sort_run(call, &sort);
+    free(sort.elements);
 }

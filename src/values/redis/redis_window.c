@@ -1,4 +1,5 @@
-/* redis_window.c: an internal command that reads a collection in pieces (redis_job.h).
+/* redis_window.c: an internal command that reads a collection in pieces (redis_job.h), and
+ * the replies of those that select entries for a job.
  *
  *   WINDOW key sequence rank size [member]
  *
@@ -65,4 +66,22 @@ void redis_cmd_window(struct redis_call *call)
         window_put_entries(&parts.seqs[number], at, instant_min((size_t)size, WINDOW_SIZE_MAX),
                            &out);
     reply_bulk(call, buffer_slice(&out));
+}
+
+/* --- selections */
+
+void redis_selection_add(struct buffer *selection, struct slice key, struct slice item)
+{
+    selection->max = SIZE_MAX / 2;
+    if (selection->size <= SELECTION_SIZE_MAX)
+        redis_entry_put(selection, SLICE_NONE, key, item);
+}
+
+void redis_selection_reply(struct redis_call *call, struct buffer *selection)
+{
+    if (selection->size > SELECTION_SIZE_MAX)
+        reply_error(call, REPLY_SELECTION_TOO_LARGE);
+    else
+        reply_bulk(call, buffer_slice(selection));
+    buffer_close(selection);
 }

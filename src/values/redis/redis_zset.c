@@ -172,33 +172,18 @@ void zset_sort(struct zset_entry *entries, uint64_t count)
         qsort(entries, count, sizeof *entries, zset_compare);
 }
 
-void zset_fill(struct redis_parts *zset, struct zset_entry *entries, uint64_t count)
+void zset_sort_by_member(struct zset_entry *entries, uint64_t count)
 {
-    size_t longest = 0;
-    uint8_t *key;
-
     if (count > 1)
         qsort(entries, count, sizeof *entries, zset_compare_members);
-    for (uint64_t i = 0; i < count; i++)
-        longest = entries[i].member.size > longest ? entries[i].member.size : longest;
-    key = redis_room(zset->seqs[0].call, ZSET_SCORE_SIZE + longest);
-    for (uint64_t i = 0; i < count; i++) {
-        struct redis_at end = redis_seq_end(&zset->seqs[0]);
+}
 
-        bytes_store_u64(key, zset_order(entries[i].score));
-        redis_seq_insert(&zset->seqs[0], &end, entries[i].member, slice_of(key, ZSET_SCORE_SIZE));
-    }
-    zset_sort(entries, count);
-    for (uint64_t i = 0; i < count; i++) {
-        struct redis_at end = redis_seq_end(&zset->seqs[1]);
-        struct slice member = entries[i].member;
+void zset_select(struct buffer *selection, struct zset_entry entry)
+{
+    uint8_t order[ZSET_SCORE_SIZE];
 
-        bytes_store_u64(key, zset_order(entries[i].score));
-        if (member.size > 0)
-            memcpy(key + ZSET_SCORE_SIZE, member.data, member.size);
-        redis_seq_insert(&zset->seqs[1], &end, slice_of(key, ZSET_SCORE_SIZE + member.size),
-                         SLICE_NONE);
-    }
+    bytes_store_u64(order, zset_order(entry.score));
+    redis_selection_add(selection, entry.member, slice_of(order, sizeof order));
 }
 
 /* --- ZADD */

@@ -33,10 +33,11 @@ bool zset_find(const struct redis_parts *zset, struct slice member, double *scor
 bool zset_put(struct redis_parts *zset, struct slice member, double score);
 /* zset_take_span removes the entries of a span, which is void then. */
 void zset_take_span(struct redis_parts *zset, const struct zset_span *span);
-/* zset_sort puts entries into the order that clients see: by score, then by member. zset_fill makes
- * an empty set of entries, all members of which differ, and sorts them. */
+/* zset_sort puts entries into the order that clients see: by score, then by member. */
 void zset_sort(struct zset_entry *entries, uint64_t count);
-void zset_fill(struct redis_parts *zset, struct zset_entry *entries, uint64_t count);
+void zset_sort_by_member(struct zset_entry *entries, uint64_t count);
+/* Adds an entry to a selection (redis_room.h), encoded as in the first sequence. */
+void zset_select(struct buffer *selection, struct zset_entry entry);
 
 /* --- redis_zset_range.c */
 /* zset_between finds the entries whose score is, as zset_order makes it, `from` or more, and less

@@ -275,17 +275,14 @@ static bool range_options(struct redis_call *call, struct range_options *has)
 static void range_keep(struct redis_call *call, const struct redis_parts *zset,
                        const struct zset_span *span)
 {
-    struct redis_aside *aside = redis_aside_new(call, REDIS_ZSET);
     struct redis_at at = redis_seq_nth(span->seq, span->from);
-    uint64_t count = span->to - span->from;
-    struct zset_entry *entries = redis_room(call, count * sizeof *entries);
+    struct buffer selection = {};
 
-    for (uint64_t i = 0; i < count; i++) {
-        entries[i] = zset_read(zset, span->seq, &at);
+    for (uint64_t i = span->from; i < span->to && selection.size <= SELECTION_SIZE_MAX; i++) {
+        zset_select(&selection, zset_read(zset, span->seq, &at));
         redis_seq_next(span->seq, &at);
     }
-    zset_fill(&aside->parts, entries, count);
-    redis_aside_tell(call, aside);
+    redis_selection_reply(call, &selection);
 }
 
 static void range_run(struct redis_call *call, enum range_by by, enum range_way way)

@@ -43,7 +43,7 @@ static void compose_exceed(struct compose *c, uint64_t limit, const char *unit)
     (void)compose_fail(c, "ERR the script needs more than %" PRIu64 " %s", limit, unit);
 }
 
-static void compose_charge(struct compose *c, uint64_t work)
+void compose_charge(struct compose *c, uint64_t work)
 {
     c->work += work;
     c->run->work += work;
@@ -118,13 +118,20 @@ void compose_put_string(struct compose *c, struct part_reply string)
 
 /* --- parts */
 
-struct part_reply compose_try(struct compose *c, const struct slice *args, size_t count)
+static struct part_reply compose_decode(struct slice bytes)
+{
+    struct part_reply reply = compose_take(&(struct slice){bytes.data, bytes.size});
+
+    reply.whole = bytes;
+    return reply;
+}
+
+/* Runs a part. Its reply is valid until the next one runs. */
+static struct part_reply compose_run(struct compose *c, const struct slice *args, size_t count)
 {
     struct run_call part = *c->call;
-    struct part_reply reply;
     struct slice bytes;
     size_t size = 0;
-    uint8_t *copy;
 
     for (size_t i = 0; i < count; i++)
         size += args[i].size;
@@ -138,12 +145,16 @@ struct part_reply compose_try(struct compose *c, const struct slice *args, size_
     part.is_resp3 = c->has_resp3_parts;
     part.is_tracked &= !c->is_untracked;
     c->has_failed = !run_on_key(c->run, &part, 1, &bytes);
-    if (c->has_failed || !(copy = compose_alloc(c, bytes.size)))
-        return PART_NULL;
-    bytes.data = memcpy(copy, bytes.data, bytes.size);
-    reply = compose_take(&(struct slice){bytes.data, bytes.size});
-    reply.whole = bytes;
-    return reply;
+    return c->has_failed ? PART_NULL : compose_decode(bytes);
+}
+
+struct part_reply compose_try(struct compose *c, const struct slice *args, size_t count)
+{
+    struct slice bytes = compose_run(c, args, count).whole;
+    uint8_t *copy = c->has_failed ? NULL : compose_alloc(c, bytes.size);
+
+    return copy ? compose_decode(slice_of(memcpy(copy, bytes.data, bytes.size), bytes.size))
+                : PART_NULL;
 }
 
 void compose_begin(struct compose *c, const char *name, struct slice key)
@@ -180,17 +191,26 @@ void compose_forward(struct compose *c)
     compose_put(c, compose_finish(c).whole);
 }
 
-void compose_store(struct compose *c, struct slice key)
+bool compose_read(struct compose *c, const struct slice *args, size_t count, struct buffer *string)
 {
-    struct slice rest = compose_finish(c).text;
-    int64_t length = compose_take(&rest).number;
-    struct slice dump = compose_take(&rest).text;
+    struct part_reply reply = compose_run(c, args, count);
 
-    if (length == 0)
-        PART(c, "del", key);
-    else
-        PART(c, "restore", key, slice_text("0"), dump, slice_text("replace"));
-    reply_number(&c->out, length);
+    if (reply.kind == '-')
+        return compose_fail(c, "%.*s", (int)reply.whole.size - 3, reply.whole.data + 1);
+    if (c->has_failed)
+        return false;
+    string->max = SIZE_MAX / 2;
+    string->size = 0;
+    c->has_failed = !buffer_append(string, reply.text.data, reply.text.size) &&
+                    !run_check(c->run, STATUS_OVERLOAD);
+    buffer_clear(&c->run->answers, ANSWERS_SIZE_MAX);
+    return !c->has_failed;
+}
+
+void compose_finish_into(struct compose *c, struct buffer *string)
+{
+    (void)compose_read(c, (const void *)c->words.data, c->words.size / sizeof(struct slice),
+                       string);
 }
 
 bool run_composed(struct redis_run *run, const struct run_call *call, struct slice *reply)

@@ -19,7 +19,7 @@ struct compose {
     bool is_untracked;     /* the parts add no PROGRAM_READ, because their keys have one */
     bool has_failed;       /* it has ended with `error`, or was interrupted if that is empty */
     struct slice error;    /* the text of an error reply */
-    char message[128];     /* holds that of compose_fail */
+    char message[256];     /* holds that of compose_fail */
     struct redis_call out; /* receives the reply */
     struct buffer words;   /* the slices that compose_add has collected */
     void *blocks;          /* of compose_alloc; each begins with a pointer to the next */
@@ -45,6 +45,8 @@ static inline bool compose_is(const struct compose *c, const char *name)
 bool compose_fail(struct compose *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Ends the command if a reply is an error. Returns the reply, or null in that case. */
 struct part_reply compose_check(struct compose *c, struct part_reply reply);
+/* Counts work (script.h), and ends the command if it has had too much. */
+void compose_charge(struct compose *c, uint64_t work);
 /* Returns memory that lasts until the command ends, or NULL if the command has failed. */
 void *compose_alloc(struct compose *c, uint64_t size);
 /* Returns a number as text in such memory. */
@@ -57,6 +59,9 @@ struct part_reply compose_try(struct compose *c, const struct slice *args, size_
                 1 + sizeof (const struct slice[]){__VA_ARGS__} / sizeof(struct slice))
 /* The same, but an error ends the composed command. */
 #define PART(c, ...) compose_check(c, TRY_PART(c, __VA_ARGS__))
+/* Runs a part that replies with a string, which replaces the contents of a buffer and does not
+ * count as memory of the command. False: the command has failed. */
+bool compose_read(struct compose *c, const struct slice *args, size_t count, struct buffer *string);
 
 /* A part with a variable number of arguments is collected first: its name and key, then one word
  * or the client's arguments from index `from` up to `to`. Other parts may run meanwhile. */
@@ -67,8 +72,8 @@ void compose_add_args(struct compose *c, uint32_t from, uint32_t to);
 struct part_reply compose_finish(struct compose *c);
 /* Runs it, and gives the client its reply. */
 void compose_forward(struct compose *c);
-/* Runs one that replies as redis_aside_tell does, stores the value, and replies with its length. */
-void compose_store(struct compose *c, struct slice key);
+/* Runs it like compose_read. */
+void compose_finish_into(struct compose *c, struct buffer *string);
 
 /* Decodes the next element of an array, and removes it from `rest`. It must not be nested. */
 struct part_reply compose_take(struct slice *rest);

@@ -1,6 +1,7 @@
 /* redis_compose_join.c: unions, intersections and differences of sets and sorted sets, as jobs
  * (redis_job.h). The first sequence of both types is sorted by member, so each is a merge join. A
- * sorted set also needs its members by score, which are sorted in runs and then merged. */
+ * sorted set also needs its members by score, which are sorted in runs and then merged. The
+ * commands that store a selection, such as ZRANGESTORE, use only those later phases. */
 #include "ensure.h"
 #include "redis_job.h"
 #include "redis_zset.h"
@@ -14,6 +15,9 @@
 #define MEMBER_WORK 10u  /* units (script.h) */
 #define SORT_WORK 30u
 #define BYTES_PER_WORK 16u
+#define SELECTING_SIZE                                                                             \
+    96u /* bytes of memory that a selection may need for an entry of its source */
+#define SELECTING_SIZE_MAX (96u << 20)
 
 enum join_way { JOIN_UNION, JOIN_INTER, JOIN_DIFF };
 enum join_result { JOIN_MEMBERS, JOIN_COUNT, JOIN_STORE };
@@ -25,6 +29,8 @@ struct join {
     struct compose_job *job;
     enum join_way way;
     enum join_result result;
+    enum redis_type type; /* of the result */
+    uint32_t key_at;      /* the argument that names its key, if it is stored */
     bool is_zset, has_scores;
     int pick;            /* of two scores: 0: the sum, -1: the lower, 1: the higher */
     uint32_t weights_at; /* the argument with the first weight, or 0 */
@@ -39,6 +45,8 @@ static struct join join_of(struct compose *c)
 
     return (struct join){.c = c,
                          .job = c->run->job,
+                         .type = name[0] == 'z' ? REDIS_ZSET : REDIS_SET,
+                         .key_at = 1,
                          .is_zset = name[0] == 'z',
                          .way = name[1] == 'u'   ? JOIN_UNION
                                 : name[1] == 'i' ? JOIN_INTER
@@ -241,6 +249,17 @@ static void join_filter(const struct join *join)
 
 /* --- the result */
 
+/* Sorts the entries of the current run by member, and overwrites those that they point to. */
+static void join_sort_members(struct compose_job *job, struct zset_entry *run, uint32_t count)
+{
+    buffer_auto sorted = {};
+
+    zset_sort_by_member(run, count);
+    array_each (const struct zset_entry, entry, run, count)
+        zset_select(&sorted, *entry);
+    memcpy(job->members.data + job->sorted_size, sorted.data, sorted.size);
+}
+
 /* Sorts the members that are left by score, one run at a time. */
 static void join_sort(const struct join *join)
 {
@@ -263,8 +282,11 @@ static void join_sort(const struct join *join)
             bytes_store_u64(order, zset_order(entry->score));
             redis_entry_put(&job->runs, slice_of(order, sizeof order), entry->member, SLICE_NONE);
         }
+        if (job->is_unsorted)
+            join_sort_members(job, run, count);
         job->sorted_size = in.at;
-        if (!buffer_append(&job->run_ends, &job->runs.size, sizeof(size_t)))
+        if (!buffer_append(&job->run_ends, &(struct job_run_end){in.at, job->runs.size},
+                           sizeof(struct job_run_end)))
             ensure_unreachable();
         if (!join_fits(join) || !job_pace(join->c, (uint64_t)count * SORT_WORK))
             return;
@@ -275,16 +297,19 @@ static void join_sort(const struct join *join)
 static void join_rewind(const struct join *join)
 {
     struct compose_job *job = join->job;
-    const size_t *ends = (const void *)job->run_ends.data;
-    bool is_by_score = job->phase == PHASE_BY_SCORE;
+    const struct job_run_end *ends = (const void *)job->run_ends.data;
+    bool is_by_score = job->phase == PHASE_BY_SCORE, has_runs = is_by_score || job->is_unsorted;
 
-    if (!job_reset(join->c, job, is_by_score ? (uint32_t)(job->run_ends.size / sizeof *ends) : 1))
+    if (!job_reset(join->c, job, has_runs ? (uint32_t)(job->run_ends.size / sizeof *ends) : 1))
         return;
-    for (uint32_t i = 0; i < job->count; i++)
-        job->cursors[i].rest = is_by_score ? (struct reader){.data = job->runs.data,
-                                                             .size = ends[i],
-                                                             .at = i ? ends[i - 1] : 0}
-                                           : reader_over(buffer_slice(&job->members));
+    for (uint32_t i = 0; i < job->count; i++) {
+        struct reader *rest = &job->cursors[i].rest;
+
+        *rest = reader_over(buffer_slice(is_by_score ? &job->runs : &job->members));
+        if (has_runs)
+            rest->size = is_by_score ? ends[i].by_score : ends[i].by_member;
+        rest->at = i > 0 ? job->cursors[i - 1].rest.size : 0;
+    }
 }
 
 /* Writes the members of the cursors to the job's reply. */
@@ -317,7 +342,7 @@ static void join_run_phase(const struct join *join)
             join_sort(join);
     } else if (join->result == JOIN_STORE) {
         job->output.has_chunks = job_wants_chunks(join->c, job->members.size + job->runs.size);
-        (void)job_output_fill(join->c, job, 1, seq);
+        (void)job_output_fill(join->c, job, join->key_at, seq);
     } else if (seq == join->is_zset) {
         join_put_members(join);
     }
@@ -330,12 +355,11 @@ static void join_reply(const struct join *join)
     uint64_t count = job->member_count;
     struct slice body;
 
-    job->output.head = (struct redis_window){.type = join->is_zset ? REDIS_ZSET : REDIS_SET,
-                                             .seq_count = 1u + join->is_zset};
+    job->output.head = (struct redis_window){.type = join->type, .seq_count = 1u + join->is_zset};
     if (join->result == JOIN_STORE && count == 0)
-        PART(c, "del", c->args[1]);
-    else if (join->result == JOIN_STORE && job_output_finish(c, job, 1, &body))
-        job_output_store(c, 1, body, slice_text("0"));
+        PART(c, "del", c->args[join->key_at]);
+    else if (join->result == JOIN_STORE && job_output_finish(c, job, join->key_at, &body))
+        job_output_store(c, join->key_at, body, slice_text("0"));
     if (join->result != JOIN_MEMBERS)
         reply_number(&c->out, (int64_t)count);
     else if (join->is_zset)
@@ -343,6 +367,19 @@ static void join_reply(const struct join *join)
     else
         reply_members(&c->out, count);
     compose_put(c, buffer_slice(&job->reply));
+}
+
+static void join_continue(const struct join *join)
+{
+    join->c->is_untracked = true;
+    while (join->job->phase < PHASE_END) {
+        join_run_phase(join);
+        if (join->c->has_failed)
+            return;
+        join->job->phase++;
+        join_rewind(join);
+    }
+    join_reply(join);
 }
 
 void compose_join(struct compose *c, uint32_t first, uint32_t count)
@@ -355,13 +392,60 @@ void compose_join(struct compose *c, uint32_t first, uint32_t count)
         run_job_end(c->run);
         return;
     }
-    c->is_untracked = true;
-    while (join.job->phase < PHASE_END) {
-        join_run_phase(&join);
-        if (c->has_failed)
-            return;
-        join.job->phase++;
-        join_rewind(&join);
+    join_continue(&join);
+}
+
+/* --- selections */
+
+/* Creates a job whose only cursor has the size of the source. */
+static bool selection_open(struct compose *c, uint32_t from_at, uint32_t key_at)
+{
+    struct compose_job *job;
+
+    run_expect_key(c->run, c->args[from_at]);
+    PART(c, "exists", c->args[key_at]); /* checks its name before it gets any chunk */
+    if (c->has_failed || !(job = job_new(c)) || !job_reset(c, job, 1) ||
+        !job_cursor_open(c, job->cursors, from_at, 0)) {
+        run_job_end(c->run);
+        return false;
     }
-    join_reply(&join);
+    job->reserved = instant_min(job->cursors->head.count * SELECTING_SIZE, SELECTING_SIZE_MAX);
+    return true;
+}
+
+bool compose_select(struct compose *c, uint32_t from_at, uint32_t key_at)
+{
+    if (c->run->job)
+        return c->run->job->phase == PHASE_MERGE;
+    /* A sequencer that pauses with much memory announces that it may be silent for a while. */
+    return selection_open(c, from_at, key_at) &&
+           job_pace(c, c->run->job->reserved > WINDOW_SIZE_MAX ? SCRIPT_SLICE + 1 : 0);
+}
+
+void compose_store(struct compose *c, uint32_t key_at, enum redis_type type,
+                   struct buffer *selection)
+{
+    struct compose_job *job = c->run->job;
+    struct reader in = reader_over(buffer_slice(selection));
+    struct slice key, item;
+
+    if (selection->size > SELECTION_SIZE_MAX)
+        (void)compose_fail(c, REPLY_SELECTION_TOO_LARGE);
+    if (c->has_failed || (!job && !(job = job_new(c))))
+        return;
+    if (job->phase == PHASE_MERGE) {
+        while (redis_entry_take(&in, &key, &item).size > 0)
+            job->member_count++;
+        job->phase = PHASE_SORT;
+        job->reserved = 0;
+        job->is_unsorted = type == REDIS_ZSET;
+        job->members = *selection;
+        *selection = (struct buffer){};
+    }
+    join_continue(&(struct join){.c = c,
+                                 .job = job,
+                                 .result = JOIN_STORE,
+                                 .type = type,
+                                 .key_at = key_at,
+                                 .is_zset = type == REDIS_ZSET});
 }

@@ -65,12 +65,22 @@ void compose_sintercard(struct compose *c)
         compose_join(c, 2, (uint32_t)keys);
 }
 
+/* Runs the collected part, whose key is args[from_at], and stores its selection as a sorted set. */
+static void range_store(struct compose *c, uint32_t from_at, uint32_t key_at)
+{
+    buffer_auto selection = {};
+
+    if (compose_select(c, from_at, key_at))
+        compose_finish_into(c, &selection);
+    compose_store(c, key_at, REDIS_ZSET, &selection);
+}
+
 /* ZRANGESTORE and GEOSEARCHSTORE. */
 void compose_range_store(struct compose *c)
 {
     compose_begin(c, compose_is(c, "zrangestore") ? "zranged" : "geosearchof", c->args[2]);
     compose_add_args(c, 3, c->count);
-    compose_store(c, c->args[1]);
+    range_store(c, 2, 1);
 }
 
 /* GEORADIUS and GEORADIUSBYMEMBER. */
@@ -94,5 +104,5 @@ void compose_georadius(struct compose *c)
     }
     if (redis_word(c->args[store_at], "storedist"))
         compose_add(c, c->args[store_at]);
-    compose_store(c, c->args[store_at + 1]);
+    range_store(c, 1, store_at + 1);
 }

@@ -1,15 +1,14 @@
 /* redis_compose_sort.c: SORT and SORT_RO. This file reads the keys that BY and GET name, and
  * redis_sort.c orders the elements. */
-#include "redis_compose.h"
-
-#define PUSH_BATCH 1000u /* values in one RPUSH, because the size of a part is limited */
+#include "redis_job.h"
 
 /* The arguments of SORT. */
 struct sort_options {
     bool is_descending, is_alpha;
     struct slice offset, limit;
-    const struct slice *by, *store; /* NULL: the option is absent */
-    struct slice *patterns;         /* of GET */
+    const struct slice *by; /* NULL: the option is absent */
+    uint32_t store_at;      /* the argument that names the destination, or 0 */
+    struct slice *patterns; /* of GET */
     uint32_t pattern_count;
 };
 
@@ -33,7 +32,7 @@ static bool sort_read_options(struct compose *c, struct sort_options *sort)
             if (!redis_integer(sort->offset, &number) || !redis_integer(sort->limit, &number))
                 return compose_fail(c, REPLY_NO_INTEGER);
         } else if (redis_word(word, "store") && left > 0 && c->call->command->writes) {
-            sort->store = &c->args[++i];
+            sort->store_at = ++i;
         } else if (redis_word(word, "by") && left > 0) {
             sort->by = &c->args[++i];
         } else if (redis_word(word, "get") && left > 0) {
@@ -103,9 +102,9 @@ static void sort_collect(struct compose *c, const struct sort_options *sort, str
         write_u8(letters, 'a');
     if (sort->by)
         write_u8(letters, has_weights ? 'b' : 'n');
-    if (sort->store)
+    if (sort->store_at)
         write_u8(letters, 's');
-    if (sort->store && sort->pattern_count == 0)
+    if (sort->store_at && sort->pattern_count == 0)
         write_u8(letters, 'v');
     compose_begin(c, "sorted", c->args[1]);
     compose_add(c, writer_done(letters));
@@ -115,55 +114,62 @@ static void sort_collect(struct compose *c, const struct sort_options *sort, str
         sort_add_weights(c, *sort->by);
 }
 
-/* Replaces a key by a list. UNLINK and RPUSHX cause no keyspace event here (redis_step_within). */
-static void sort_store(struct compose *c, struct slice key, const struct slice *values,
-                       uint64_t count)
-{
-    PART(c, count > 0 ? "unlink" : "del", key);
-    for (uint64_t first = 0; first < count; first += PUSH_BATCH) {
-        compose_begin(c, first == 0 ? "rpush" : "rpushx", key);
-        for (uint64_t i = first; i < count && i < first + PUSH_BATCH; i++)
-            compose_add(c, values[i]);
-        (void)compose_finish(c);
-    }
-    reply_number(&c->out, (int64_t)count);
-}
-
-/* Runs the collected part, and returns or stores what the patterns name for its elements. */
-static void sort_get(struct compose *c, const struct sort_options *sort)
+/* Runs the collected part, and replies with what the patterns name for its elements, or adds that
+ * to a selection. */
+static void sort_get(struct compose *c, const struct sort_options *sort, struct buffer *selection)
 {
     struct part_reply sorted = compose_finish(c);
-    uint64_t count = 0;
-    struct slice *values =
-        compose_alloc(c, (uint64_t)sorted.number * sort->pattern_count * sizeof *values);
 
-    while (values && sorted.text.size > 0 && !c->has_failed) {
+    if (!selection)
+        reply_list(&c->out, (uint64_t)sorted.number * sort->pattern_count);
+    while (sorted.text.size > 0 && !c->has_failed &&
+           (selection ? selection->size <= SELECTION_SIZE_MAX : !c->out.is_too_long)) {
         struct slice element = compose_take(&sorted.text).text;
 
-        for (uint32_t i = 0; i < sort->pattern_count; i++)
-            values[count++] = sort_look_up(c, sort->patterns[i], element);
+        compose_charge(c, sort->pattern_count);
+        array_each (const struct slice, pattern, sort->patterns, sort->pattern_count) {
+            struct slice value = sort_look_up(c, *pattern, element);
+
+            if (selection)
+                redis_selection_add(selection, SLICE_NONE, value);
+            else
+                compose_put_string(c, (struct part_reply){.is_null = !value.data, .text = value});
+        }
     }
-    if (sort->store) {
-        sort_store(c, *sort->store, values, count);
-        return;
-    }
-    reply_list(&c->out, count);
-    for (uint64_t i = 0; i < count && !c->out.is_too_long; i++)
-        compose_put_string(c, (struct part_reply){.is_null = !values[i].data, .text = values[i]});
+}
+
+/* Returns whether the elements must be sorted now. A job would wait for each missing key of BY and
+ * GET in turn, so with those it begins only when they have been read. */
+static bool sort_is_due(struct compose *c, const struct sort_options *sort)
+{
+    bool reads_keys = sort->by && sort_find_star(*sort->by);
+
+    array_each (const struct slice, pattern, sort->patterns, sort->pattern_count)
+        reads_keys |= sort_find_star(*pattern) != NULL;
+    if (!sort->store_at || !reads_keys)
+        return !sort->store_at || compose_select(c, 1, sort->store_at);
+    if (!c->run->job)
+        PART(c, "exists", c->args[sort->store_at]); /* as compose_select does */
+    return !c->run->job;
 }
 
 void compose_sort(struct compose *c)
 {
     struct sort_options sort = {.offset = slice_text("0"), .limit = slice_text("-1")};
     struct writer letters = writer_local(8);
+    buffer_auto selection = {};
 
     if (!sort_read_options(c, &sort))
         return;
-    sort_collect(c, &sort, &letters);
-    if (sort.pattern_count > 0)
-        sort_get(c, &sort);
-    else if (sort.store)
-        compose_store(c, *sort.store);
-    else
-        compose_forward(c);
+    if (sort_is_due(c, &sort)) {
+        sort_collect(c, &sort, &letters);
+        if (sort.pattern_count > 0)
+            sort_get(c, &sort, sort.store_at ? &selection : NULL);
+        else if (sort.store_at)
+            compose_finish_into(c, &selection);
+        else
+            compose_forward(c);
+    }
+    if (sort.store_at)
+        compose_store(c, sort.store_at, REDIS_LIST, &selection);
 }

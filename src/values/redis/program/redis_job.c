@@ -56,7 +56,8 @@ size_t run_job_size(const struct redis_run *run)
 {
     const struct compose_job *job = run->job;
 
-    return job ? job->members.size + job->runs.size + job->reply.size + job->output.entries.size
+    return job ? job->members.size + job->runs.size + job->reserved + job->reply.size +
+                     job->output.entries.size
                : 0;
 }
 
@@ -93,14 +94,9 @@ static bool cursor_fetch(struct compose *c, struct job_cursor *cursor, size_t si
                                  redis_digits((int64_t)cursor->head.rank, digits[1]),
                                  redis_digits((int64_t)size, digits[2]),
                                  key ? *key : SLICE_NONE};
-    struct slice reply = compose_check(c, compose_try(c, args, key ? 6 : 5)).text;
 
-    if (c->has_failed)
+    if (!compose_read(c, args, key ? 6 : 5, &cursor->window))
         return false;
-    cursor->window.max = SIZE_MAX / 2;
-    cursor->window.size = 0;
-    if (!buffer_append(&cursor->window, reply.data, reply.size))
-        return job_has_memory(c, NULL);
     cursor->rest = reader_over(buffer_slice(&cursor->window));
     memcpy(&cursor->head, read_slice(&cursor->rest, sizeof cursor->head).data, sizeof cursor->head);
     cursor->entry = SLICE_NONE;

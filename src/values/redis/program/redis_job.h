@@ -34,6 +34,11 @@ struct job_output {
     struct buffer entries; /* of the blocks that are in no chunk */
 };
 
+/* Where a sorted run ends in the `members` and the `runs` of a job. */
+struct job_run_end {
+    size_t by_member, by_score;
+};
+
 struct compose_job {
     uint32_t phase; /* belongs to the handler */
     struct job_cursor *cursors;
@@ -42,11 +47,13 @@ struct compose_job {
     uint32_t heap_count;
     struct job_output output;
     /* redis_compose_join.c */
-    struct buffer members; /* the entries of the result, by member */
+    struct buffer members; /* the entries of the result's first sequence */
+    bool is_unsorted;      /* they are a selection of a sorted set, and are sorted in runs too */
     size_t last_at;        /* the offset of the last of them */
     uint64_t member_count;
-    struct buffer runs, run_ends; /* the entries by score, in sorted runs; a size_t for each */
+    struct buffer runs, run_ends; /* the entries by score, in sorted runs; a job_run_end for each */
     size_t sorted_size;           /* bytes of `members` that are in those */
+    size_t reserved;              /* bytes of memory for making a selection */
     struct buffer reply;
 };
 
@@ -85,5 +92,12 @@ void job_output_store(struct compose *c, uint32_t key_at, struct slice body, str
 /* Runs a union, an intersection or a difference of `count` keys from args[first] on, with the
  * options that follow them. A command that writes stores the result in args[1]. */
 void compose_join(struct compose *c, uint32_t first, uint32_t count);
+/* Begins or continues the job of a command that stores a selection (redis_room.h) of args[from_at]
+ * in args[key_at]. Returns whether the command must now make that selection. */
+bool compose_select(struct compose *c, uint32_t from_at, uint32_t key_at);
+/* Replaces args[key_at] by a list or a sorted set, and replies with its length. A job that has no
+ * selection yet takes over this one. It is created if necessary. */
+void compose_store(struct compose *c, uint32_t key_at, enum redis_type type,
+                   struct buffer *selection);
 
 #endif

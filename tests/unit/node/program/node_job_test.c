@@ -108,6 +108,39 @@ TEST(test_set_operations_agree_with_a_model)
     net_delete(log.net);
 }
 
+/* Each result spans several sorted runs. RESTORE checks the order of both sequences. */
+TEST(test_a_large_selection_is_stored_in_chunks)
+{
+    static const char *const commands[][3] = {
+        {"'zrangestore', 'k', 'z', 5, -5", "'zrange', 'z', 5, -5, 'withscores'",
+         "'zrange', 'k', 0, -1, 'withscores'"},
+        {"'geosearchstore', 'k', 'z', 'fromlonlat', 0, 0, 'byradius', 9999, 'km', 'desc'",
+         "'zrange', 'z', 0, -1, 'withscores'", "'zrange', 'k', 0, -1, 'withscores'"},
+        {"'sort', 'z', 'desc', 'store', 'k'", "'sort', 'z', 'desc'", "'lrange', 'k', 0, -1"},
+        {"'sort', 'z', 'get', '#', 'get', '#', 'store', 'k'", "'sort', 'z', 'get', '#', 'get', '#'",
+         "'lrange', 'k', 0, -1"}};
+
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
+        struct log_net log = job_net();
+        char source[600];
+
+        (void)log_run(log, 0, CALL "for i = 1, 9000 do r('geoadd', 'z', i % 50, i % 47, i) end");
+        make_cold(log);
+        (void)snprintf(source, sizeof source, CALL "return r(%s) > 8000", commands[i][0]);
+        assert_string_equal(log_run(log, 1, source), ":1\r\n");
+        assert_true(pages(log.net, log.owners[0]).live > 8);
+        log.net->peers[log.owners[0]].is_cold = false;
+        assert_string_equal(log_run(log, 1, CALL "return r('restore', 'valid', 0, r('dump', 'k'))"),
+                            "+OK\r\n");
+        make_cold(log);
+        (void)snprintf(source, sizeof source,
+                       CALL "return table.concat(r(%s), ' ') == table.concat(r(%s), ' ')",
+                       commands[i][1], commands[i][2]);
+        assert_string_equal(log_run(log, 2, source), ":1\r\n");
+        net_delete(log.net);
+    }
+}
+
 TEST(test_a_rename_happens_once_whenever_the_sequencer_dies)
 {
     for (unsigned ms = 1; ms < 30; ms += 5) {
