@@ -28,6 +28,7 @@ struct redis_edit {
     uint64_t *expired_fields;  /* counts those that a change removes; may be NULL */
     struct value_open **open;  /* as in struct value_call */
     struct slice restored;     /* a body with chunks, which RESTORE takes in place of its payload */
+    bool *lacks_large_entry;   /* set if a chunk of one is missing; may be NULL */
     uint64_t *work;            /* accumulates the work (script.h); may be NULL */
     /* Returns memory that lives as long as the object, and never NULL. */
     void *(*alloc)(void *context, size_t size);
@@ -63,7 +64,7 @@ enum {
     CMD_MOVES = 1 << 14,         /* it pushes the element for which it has waited */
     CMD_STREAMS = 1 << 15,       /* it reads streams, and waits if it has the option BLOCK */
     CMD_PUBLIC = 1 << 16,        /* it needs no token */
-    CMD_LONG = 1 << 17,          /* its arguments may be long strings */
+    CMD_LONG = 1 << 17,          /* it may have 64 MiB, like any command on one key */
 };
 
 #define REDIS_OOM "OOM command not allowed when used memory > 'maxmemory'."

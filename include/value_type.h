@@ -59,7 +59,7 @@ struct value_suspension {
     uint64_t work; /* in this time slice (script.h); the caller resets it */
     size_t size;   /* bytes of memory that `state` holds */
     bool is_void;  /* since the last mark, a key that is not loaded was taken for absent */
-    bool has_job;  /* it is in the middle of a command on whole collections */
+    bool has_job;  /* it is in the middle of a command on whole collections, or on a large entry */
 };
 
 /* A source of keys: a namespace, as a program sees it. */

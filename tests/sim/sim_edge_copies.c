@@ -1,7 +1,8 @@
 /* sim_edge_copies.c: clients move sorted sets between two keys, with commands that a sequencer runs
  * as jobs (redis_job.h). The sets are large enough to be written as chunks.
  *
- * Each increment of a set also sets a bit in a long string.
+ * Each increment of a set also sets a bit in a long string, and replaces a list's large element,
+ * which begins and ends with the number of increments.
  *
  *   F30 a set is in exactly one of its keys, and has all its members and increments */
 #include "sim_edge.h"
@@ -11,6 +12,8 @@
 #define FIND                                                                                       \
     "local\ta,b,r=KEYS[1],KEYS[2],redis.call;if\tr('exists',a)==0\tthen\ta,b=b,a\tend;"            \
     "local\tfunction\tfill()for\ti=1,%u\tdo\tr('zadd',a,0,string.rep('m',30)..i)end;end;"
+
+#define ELEMENT(count) count "..string.rep('e',10000).." count "\t"
 
 static const char *const MOVES[] = {
     "r('rename',a,b)",
@@ -63,7 +66,7 @@ static void copies_on_move(struct front_client *client, uint32_t tag,
 static void copies_on_read(struct front_client *client, uint32_t least,
                            const struct front_reply *reply)
 {
-    int64_t keys, members, sum, bits;
+    int64_t keys, members, sum, bits, noted;
 
     if (reply->outcome != FRONT_DONE)
         return;
@@ -71,6 +74,10 @@ static void copies_on_read(struct front_client *client, uint32_t least,
     members = front_number(json_array_get(reply->value, 1));
     sum = front_number(json_array_get(reply->value, 2));
     bits = front_number(json_array_get(reply->value, 3));
+    noted = front_number(json_array_get(reply->value, 4));
+    if (noted != sum)
+        sim_fail(client->front->sim, "F30: set %u has %lld increments, but its element has %lld",
+                 client->rank, (long long)sum, (long long)noted);
     if (bits != sum)
         sim_fail(client->front->sim, "F30: set %u has %lld increments, but %lld bits", client->rank,
                  (long long)sum, (long long)bits);
@@ -84,7 +91,9 @@ static void copies_read(struct front_client *client, struct front_request on)
 {
     copies_send(client, on, "local\tn,sum=0,0;",
                 "for\t_,m\tin\tipairs(r('zrange',a,0,-1))do\tn,sum=n+1,sum+r('zscore',a,m)end;"
-                "return{r('exists',a,b),n,sum,r('bitcount',KEYS[1]..'.bits')}");
+                "local\te=r('lindex',KEYS[1]..'.list',0);"
+                "return{r('exists',a,b),n,sum,r('bitcount',KEYS[1]..'.bits'),"
+                "e==" ELEMENT("sum") "and\tsum\tor\te\tand-1\tor\t0}");
 }
 
 static void copies_next(struct front_client *client)
@@ -97,10 +106,13 @@ static void copies_next(struct front_client *client)
                     "if\tr('exists',a)==0\tthen\tfill()end");
     } else if (how < FRONT_COUNT(MOVES)) {
         set->sent++;
-        copies_send(
-            client, FRONT_ON(copies_on_move, 0),
-            "r('setbit',KEYS[1]..'.bits',80000+701*r('zincrby',a,1,string.rep('m',30)..7),1)",
-            MOVES[how]);
+        copies_send(client, FRONT_ON(copies_on_move, 0),
+                    "local\tn,l=r('zincrby',a,1,string.rep('m',30)..7),KEYS[1]..'.list';"
+                    "r('setbit',KEYS[1]..'.bits',80000+701*n,1)"
+                    "r('rpush',l," ELEMENT(
+                        "n") ")r('ltrim',l,-1,-1)"
+                             "if\tn%3==0\tthen\tr('rename',l,l..2)r('rename',l..2,l)end;",
+                    MOVES[how]);
     } else {
         copies_read(client, FRONT_ON(copies_on_read, set->acked));
     }

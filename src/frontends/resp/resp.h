@@ -510,7 +510,8 @@ static inline void resp_txn_ask(struct resp_call *call, struct slice parts)
     call->op->kv.is_multi_row = true;
 }
 #define RESP_TOO_LARGE                                                                             \
-    "a command is limited to 8 MiB (64 MiB for strings), and a value to http.value_max"
+    "a command is limited to 8 MiB (most have 64 MiB with placement=together), and a value to "    \
+    "http.value_max"
 /* Returns the bytes of the largest command that is worth parsing. */
 static inline uint32_t resp_command_max(const struct edge *edge)
 {

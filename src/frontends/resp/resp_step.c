@@ -350,15 +350,17 @@ static bool resp_unknown(struct resp_call *call)
                        "', with args beginning with: ", args);
 }
 
+#define ARG_FRAMING_MAX 16u /* bytes that RESP adds to an argument */
+
 bool resp_is_long(const struct resp_call *call)
 {
     size_t size = 0;
 
-    if (!(call->command->flags & (CMD_LONG | CMD_SCRIPT)))
-        return false;
     for (uint32_t i = 0; i < call->count; i++)
-        size += call->args[i].size;
-    return size > VALUE_SIZE_MAX && resp_is_together(call);
+        size += ARG_FRAMING_MAX + call->args[i].size;
+    return size > VALUE_SIZE_MAX &&
+           (call->command->flags & (CMD_LONG | CMD_SCRIPT) || resp_is_edit(call)) &&
+           resp_is_together(call);
 }
 
 /* One that is too long is refused like any other mistake: those behind it are still understood. */

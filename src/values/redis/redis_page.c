@@ -3,6 +3,9 @@
  *
  *   type u8 | sequences x (size u32 | sequence) | chunks x (name | size u32)
  *
+ * A block refers to a *page*, which is normally one chunk. A large entry is a page of its own, and
+ * is cut into several chunks. The sizes of those after the first have PAGE_CONTINUED set.
+ *
  * A chunk never changes. Entries that are added among its own are inline, and so is the list of the
  * blocks into which that and removals split it. These *loose* bytes are written again with every
  * later version. When there are too many, the stretch that has most of them becomes a new chunk,
@@ -16,9 +19,11 @@
 #define PAGE_FULL_MIN 4096u   /* bytes; else twice inline_max, unless one block has more */
 #define PAGE_FULL_MAX 262144u /* the same of very many pages */
 #define PAGE_GROWS 512u       /* for each page there is */
-#define PAGE_BLOCK_MAX (VALUE_SIZE_MAX - 64) /* bytes of a block that may move into a chunk */
-#define LOOSE_SHARE 200u                     /* of inline_max may be loose for each page, */
-#define LOOSE_PAGES 12u                      /* as if there were so many at least */
+#define CHUNK_SIZE_MAX (VALUE_SIZE_MAX - 64)
+#define LARGE_ENTRY_CHUNKS 4u  /* an entry is cut if it has more than so many of PAGE_FULL_MAX */
+#define BYTES_PER_VISIT 256u   /* of joining the chunks of a page, as work */
+#define LOOSE_SHARE 200u       /* of inline_max may be loose for each page, */
+#define LOOSE_PAGES 12u        /* as if there were so many at least */
 #define LOOSE_PAGES_DELTAS 72u /* or this many, if a larger value costs no more traffic */
 #define VOID_SHARE 64u         /* so many void bytes of a page count as a loose one */
 /* Many scattered changes would rewrite all chunks at once, and stall the requests meanwhile. So
@@ -29,28 +34,85 @@
 
 void redis_shelf_read(const struct redis_call *call, struct reader *in, struct redis_shelf *shelf)
 {
-    shelf->count = (uint32_t)(reader_left(in) / PAGE_HEAD_SIZE);
-    shelf->pages = redis_room(call, shelf->count * sizeof *shelf->pages);
-    for (uint32_t i = 0; i < shelf->count; i++) {
-        shelf->pages[i] = (struct redis_page){.name = read_slice(in, CHUNK_NAME_SIZE).data};
-        shelf->pages[i].size = read_u32(in);
+    struct redis_page *page = NULL;
+
+    shelf->count = 0;
+    shelf->pages = redis_room(call, reader_left(in) / PAGE_HEAD_SIZE * sizeof *shelf->pages);
+    while (reader_left(in) >= PAGE_HEAD_SIZE) {
+        const uint8_t *head = read_slice(in, CHUNK_NAME_SIZE).data;
+        uint32_t size = read_u32(in);
+
+        if (!page || !(size & PAGE_CONTINUED))
+            *(page = &shelf->pages[shelf->count++]) = (struct redis_page){.chunks = head};
+        size &= ~PAGE_CONTINUED;
+        in->is_bad |= size > UINT32_MAX - page->size;
+        page->size += size;
+        page->chunk_count++;
     }
+}
+
+/* Returns a chunk of a page, or nothing if it is not in memory. */
+static struct slice page_read(const struct redis_call *call, const struct redis_page *page,
+                              uint32_t index)
+{
+    const uint8_t *head = page->chunks + (size_t)index * PAGE_HEAD_SIZE;
+    uint32_t size = read_u32(&(struct reader){.data = head + CHUNK_NAME_SIZE, .size = 4});
+    struct chunk_store *chunks = call->edit->chunks;
+    struct slice bytes;
+
+    if (call->is_too_long) /* nobody will see the reply: it needs no more of them */
+        return SLICE_NONE;
+    if (chunks->read(chunks->context, head, &bytes) && bytes.size == (size & ~PAGE_CONTINUED))
+        return bytes;
+    chunks->is_missing = true;
+    if (page->chunk_count > 1 && call->edit->lacks_large_entry)
+        *call->edit->lacks_large_entry = true;
+    return SLICE_NONE;
+}
+
+struct slice redis_page_start(const struct redis_call *call, const struct redis_page *page)
+{
+    return page_read(call, page, 0);
 }
 
 const uint8_t *redis_page_data(const struct redis_call *call, struct redis_page *page)
 {
-    struct chunk_store *pages = call->edit->chunks;
-    struct slice bytes;
+    struct slice only, *all = &only;
+    bool is_loaded = true;
+    struct writer out;
 
-    if (page->data || page->is_missing)
+    if (page->data || page->is_missing || call->is_too_long)
         return page->data;
-    if (call->is_too_long) /* nobody will see the reply: it needs no more of them */
+    if (page->chunk_count > 1)
+        all = redis_room(call, page->chunk_count * sizeof *all);
+    for (uint32_t i = 0; i < page->chunk_count; i++)
+        is_loaded &= (all[i] = page_read(call, page, i)).size > 0;
+    if (!is_loaded) {
+        page->is_missing = !page->open; /* an open value outlives the request */
         return NULL;
-    if (pages->read(pages->context, page->name, &bytes) && bytes.size == page->size)
-        return page->data = page->open ? redis_open_keep_page(page, bytes) : bytes.data;
-    pages->is_missing = true;
-    page->is_missing = !page->open; /* an open value outlives the request */
-    return NULL;
+    }
+    if (page->chunk_count == 1 && !page->open)
+        return page->data = all->data;
+    out = writer_over(page->open ? redis_open_alloc_page(page) : redis_room(call, page->size),
+                      page->size);
+    array_each (const struct slice, bytes, all, page->chunk_count)
+        write_slice(&out, *bytes);
+    if (call->value && page->chunk_count > 1)
+        call->value->visits += page->size / BYTES_PER_VISIT;
+    return page->data = out.data;
+}
+
+uint32_t redis_page_chunk_size(const struct redis_edit *edit, uint32_t count, uint32_t size)
+{
+    uint32_t large = edit->plain_max ?: LARGE_ENTRY_CHUNKS * PAGE_FULL_MAX;
+
+    return size > (count == 1 ? large : CHUNK_SIZE_MAX) ? large / LARGE_ENTRY_CHUNKS : size;
+}
+
+void redis_page_put_size(uint8_t *head, uint32_t offset, uint32_t size)
+{
+    write_u32(&(struct writer){head + CHUNK_NAME_SIZE, .capacity = 4},
+              size | (offset > 0 ? PAGE_CONTINUED : 0));
 }
 
 /* --- encoding */
@@ -80,11 +142,13 @@ void redis_layout_list_pages(const struct redis_call *call, struct redis_layout 
                 paged++;
             }
     layout->pages = paged > 0 ? redis_room(call, paged * sizeof(struct redis_page *)) : NULL;
-    layout->page_count = 0;
+    layout->page_count = layout->chunk_count = 0;
     for (uint32_t i = 0; i < layout->parts->count && paged > 0; i++)
         pointer_each (struct redis_block, block, layout->blocks[i], layout->counts[i]) {
-            if (block->page && block->page->live == 0)
+            if (block->page && block->page->live == 0) {
                 layout->pages[block->page->place = layout->page_count++] = block->page;
+                layout->chunk_count += block->page->chunk_count;
+            }
             if (block->page)
                 block->page->live += block->size;
         }
@@ -128,7 +192,7 @@ struct slice redis_layout_encode(const struct redis_call *call, struct redis_lay
     struct writer out;
 
     redis_layout_list_pages(call, layout);
-    size += layout->page_count * PAGE_HEAD_SIZE;
+    size += layout->chunk_count * PAGE_HEAD_SIZE;
     for (uint32_t i = 0; i < parts->count; i++)
         size += 4 + layout_seq_size(layout, i);
     out = writer_over(redis_room(call, size), size);
@@ -137,10 +201,8 @@ struct slice redis_layout_encode(const struct redis_call *call, struct redis_lay
         write_u64(&out, parts->next_expiry);
     for (uint32_t i = 0; i < parts->count; i++)
         layout_write_seq(layout, i, &out);
-    pointer_each (const struct redis_page, page, layout->pages, layout->page_count) {
-        write_bytes(&out, page->name, CHUNK_NAME_SIZE);
-        write_u32(&out, page->size);
-    }
+    pointer_each (const struct redis_page, page, layout->pages, layout->page_count)
+        write_bytes(&out, page->chunks, page->chunk_count * PAGE_HEAD_SIZE);
     return writer_done(&out);
 }
 
@@ -156,7 +218,7 @@ struct page_stretch {
 
 static bool page_is_whole(const struct redis_block *block)
 {
-    return block->page ? block->size == block->page->size : block->size > PAGE_BLOCK_MAX;
+    return block->page && block->size == block->page->size;
 }
 
 /* Returns the stretch that begins at a block. A short one continues with the next chunk. */
@@ -173,7 +235,7 @@ static struct page_stretch page_stretch(const struct redis_layout *layout, uint3
             break;
         if (block->page && block->page != page)
             stretch.loose += (block->page->size - block->page->live) / VOID_SHARE;
-        if (!block->page && block->size <= PAGE_BLOCK_MAX)
+        if (!block->page)
             stretch.loose += block->size;
         stretch.loose += stretch.to > from ? BLOCK_HEAD_SIZE + BLOCK_PLACE_SIZE : 0;
         stretch.size += block->size;
@@ -182,24 +244,39 @@ static struct page_stretch page_stretch(const struct redis_layout *layout, uint3
     return stretch;
 }
 
-/* Returns one block in a new chunk, with the entries of several. */
+/* Stores the contents of a new page as chunks. */
+static void page_write(const struct redis_call *call, struct redis_page *page, uint32_t count)
+{
+    struct chunk_store *chunks = call->edit->chunks;
+    uint32_t most = redis_page_chunk_size(call->edit, count, page->size);
+    uint8_t *head;
+
+    page->chunk_count = (page->size + most - 1) / most;
+    page->chunks = head = redis_room(call, page->chunk_count * PAGE_HEAD_SIZE);
+    for (uint32_t at = 0; at < page->size; at += most, head += PAGE_HEAD_SIZE) {
+        struct slice bytes = slice_of(page->data + at, instant_min(most, page->size - at));
+
+        if (!chunks->is_missing || call->edit->open) /* otherwise the result is void */
+            chunks->write(chunks->context, bytes, head);
+        redis_page_put_size(head, at, (uint32_t)bytes.size);
+    }
+}
+
+/* Returns one block in a new page, with the entries of several. */
 static struct redis_block *page_make(const struct redis_call *call, struct redis_block **blocks,
                                      uint32_t count, size_t size)
 {
-    struct chunk_store *chunks = call->edit->chunks;
     struct redis_page *page = redis_room(call, sizeof *page);
     struct redis_block *made = redis_room(call, sizeof *made);
-    uint8_t *name = redis_room(call, CHUNK_NAME_SIZE);
     struct writer out = writer_over(redis_room(call, size), size);
 
     *made = (struct redis_block){.data = out.data, .page = page, .size = (uint32_t)size};
-    *page = (struct redis_page){.name = name, .data = out.data, .size = made->size};
+    *page = (struct redis_page){.data = out.data, .size = made->size};
     pointer_each (const struct redis_block, block, blocks, count) {
         write_bytes(&out, block->data, block->size);
         made->count += block->count;
     }
-    if (!chunks->is_missing || call->edit->open) /* otherwise the result is void */
-        chunks->write(chunks->context, writer_done(&out), name);
+    page_write(call, page, made->count);
     return made;
 }
 
@@ -213,8 +290,9 @@ static void page_renew(const struct redis_call *call, struct redis_layout *layou
     uint32_t made = stretch->from, *count = &layout->counts[stretch->seq];
 
     for (uint32_t from = made, to; from < stretch->to; from = to) {
-        bool is_loaded = redis_seq_has(&seq, blocks[from]);
         size_t size = blocks[from]->size;
+        bool is_loaded = (size <= goal || !page_is_whole(blocks[from])) &&
+                         redis_seq_has(&seq, blocks[from]); /* a large entry is not read */
 
         for (to = from + 1; is_loaded && to < stretch->to && size + blocks[to]->size / 2 <= goal &&
                             redis_seq_has(&seq, blocks[to]);
@@ -272,7 +350,8 @@ void redis_pages_make(const struct redis_call *call, struct redis_layout *layout
         }
     if (loose <= (paged > 0 ? most : inline_max))
         return;
-    body = loose + paged * (PAGE_HEAD_SIZE + BLOCK_HEAD_SIZE + BLOCK_PLACE_SIZE);
+    body =
+        loose + layout->chunk_count * PAGE_HEAD_SIZE + paged * (BLOCK_HEAD_SIZE + BLOCK_PLACE_SIZE);
     page_choose(all, count, loose - most, body > BODY_SIZE_MAX ? body - BODY_SIZE_MAX : 0);
     while (count-- > 0) /* backwards, because the later blocks move */
         if (all[count].is_chosen)

@@ -94,9 +94,11 @@ bool redis_text_write(struct redis_call *call, uint64_t from, struct slice bytes
 void redis_text_split(struct redis_call *call);
 
 /* --- redis_page.c: the chunks that hold the blocks of large sequences */
+/* A page is one chunk, or several if it has an entry that is too large for one. */
 struct redis_page {
-    const uint8_t *name, *data; /* `data` is NULL until the chunk is read */
-    uint32_t size;
+    const uint8_t *chunks; /* chunk_count x PAGE_HEAD_SIZE bytes, as the body lists them */
+    const uint8_t *data;   /* NULL until they are read */
+    uint32_t size, chunk_count;
     uint32_t live, place;    /* while a value is encoded: the bytes in use, and its index */
     bool is_missing;         /* it was requested, and is not in memory */
     struct value_open *open; /* which keeps `data` between steps, or NULL */
@@ -139,6 +141,7 @@ struct redis_tree {
 #define BLOCK_PLACE_SIZE 8u     /* bytes that stand for the entries of a block in a chunk */
 #define BLOCK_PAGED 0x80000000u /* in the count of such a block */
 #define PAGE_HEAD_SIZE (CHUNK_NAME_SIZE + 4u)
+#define PAGE_CONTINUED 0x80000000u /* in the size of each chunk of a page but the first */
 /* Fills an empty tree with an array of blocks. */
 void redis_tree_build(struct redis_tree *tree, struct redis_block *blocks, uint32_t count);
 /* Adds a block after another one, or at the start if that is NULL. */
@@ -271,13 +274,19 @@ struct redis_layout {
     struct redis_block **blocks[REDIS_SEQS_MAX];
     uint32_t counts[REDIS_SEQS_MAX];
     struct redis_page **pages; /* after redis_layout_list_pages */
-    uint32_t page_count;
+    uint32_t page_count, chunk_count;
     bool is_inlined; /* the blocks in chunks are encoded like the others */
 };
 /* Reads the list of chunks. */
 void redis_shelf_read(const struct redis_call *call, struct reader *in, struct redis_shelf *shelf);
-/* Returns the contents of a chunk, or NULL if it is not in memory. */
+/* Returns the contents of a page, or NULL if it is not in memory. */
 const uint8_t *redis_page_data(const struct redis_call *call, struct redis_page *page);
+/* Returns the first chunk of a page for the current step, or nothing if it is not in memory. */
+struct slice redis_page_start(const struct redis_call *call, const struct redis_page *page);
+/* Returns the size of the chunks into which a new page with `count` entries is cut. */
+uint32_t redis_page_chunk_size(const struct redis_edit *edit, uint32_t count, uint32_t size);
+/* Completes the head of a chunk, which begins with its name, and is at an offset of its page. */
+void redis_page_put_size(uint8_t *head, uint32_t offset, uint32_t size);
 struct redis_layout redis_layout_of(const struct redis_call *call, const struct redis_parts *parts);
 /* Lists the chunks in the order of their first blocks, and counts their bytes in use. */
 void redis_layout_list_pages(const struct redis_call *call, struct redis_layout *layout);
@@ -288,8 +297,8 @@ struct slice redis_layout_encode(const struct redis_call *call, struct redis_lay
 /* --- redis_open_value.c and redis_change.c. redis_open_value.h has the rest. */
 /* Returns uncleared memory that lives until the value is stored or closed. */
 void *redis_open_alloc(struct value_open *open, size_t size);
-/* Returns a copy of a chunk that lives as long as the open value uses it. */
-const uint8_t *redis_open_keep_page(struct redis_page *page, struct slice bytes);
+/* Returns memory for the contents of a page, which lives as long as the open value uses it. */
+uint8_t *redis_open_alloc_page(struct redis_page *page);
 /* Replaces the open value of a call by the collection in its body, or by an empty one. */
 bool redis_change_reset(const struct redis_call *call, enum redis_type type,
                         struct redis_parts *parts);

@@ -15,8 +15,9 @@
 #include "ensure.h"
 #include "redis_room.h"
 
-#define BLOCK_FULL 4096u /* bytes, above which an inline block is split */
-#define BLOCK_TAIL 64u   /* entries that are split off a large block in a chunk */
+#define BLOCK_FULL 4096u  /* bytes, above which an inline block is split */
+#define BLOCK_ALONE 8192u /* bytes, above which an entry has a block of its own */
+#define BLOCK_TAIL 64u    /* entries that are split off a large block in a chunk */
 #define ENTRY_LEAST 2u
 #define VARINT_MAX 5u
 
@@ -272,26 +273,65 @@ static int seq_compare(const struct redis_block *block, uint32_t offset, struct 
                : 1;
 }
 
+/* Returns whether a block is one large entry that has not been read. */
+static bool seq_is_large(const struct redis_block *block)
+{
+    return block && !block->data && block->page && !block->page->data && block->count == 1 &&
+           block->page->chunk_count > 1 && block->from == 0;
+}
+
+/* Compares the first key of a block with another. The first chunk of a large entry usually decides
+ * that. False: a chunk is missing. */
+static bool seq_compare_first(const struct redis_seq *seq, struct redis_block *block,
+                              struct slice other, int *order)
+{
+    if (seq_is_large(block)) {
+        struct reader in = reader_over(redis_page_start(seq->call, block->page));
+        uint64_t key_size = read_varint(&in), known;
+
+        if (in.size == 0)
+            return false;
+        (void)read_varint(&in);
+        known = instant_min(key_size, reader_left(&in));
+        *order = slice_compare(
+            read_slice(&in, known),
+            known < key_size ? slice_of(other.data, instant_min(other.size, known)) : other);
+        if (!in.is_bad && (*order != 0 || known == key_size))
+            return true;
+    }
+    if (!redis_seq_has(seq, block))
+        return false;
+    *order = seq_compare(block, 0, other);
+    return true;
+}
+
 bool redis_seq_find(const struct redis_seq *seq, struct slice key, struct redis_at *at)
 {
     struct redis_block *found = seq->tree->first; /* the last one whose first key is not larger */
     uint32_t low = 0, high;
+    int order;
 
-    for (struct redis_block *block = seq->tree->root; block;) {
-        bool is_before = block == seq->tree->first;
-
+    for (struct redis_block *block = seq->tree->root; block; block = block->child[order <= 0]) {
         /* These cache misses overlap with that of the block's first key. */
         __builtin_prefetch(block->child[0]);
         __builtin_prefetch(block->child[1]);
-        if (!is_before && !redis_seq_has(seq, block)) {
+        if (block == seq->tree->first) {
+            order = -1;
+        } else if (block->data) {
+            order = seq_compare(block, 0, key);
+        } else if (!seq_compare_first(seq, block, key, &order)) {
             *at = (struct redis_at){.block = block};
             return false;
         }
-        is_before = is_before || seq_compare(block, 0, key) <= 0;
-        found = is_before ? block : found;
-        block = block->child[is_before];
+        found = order <= 0 ? block : found;
     }
     *at = (struct redis_at){.block = found};
+    if (seq_is_large(found) && !seq_compare_first(seq, found, key, &order))
+        return false;
+    if (seq_is_large(found) && order != 0) {
+        *at = seq_at(seq, found, order < 0);
+        return false;
+    }
     if (!found || !seq_index(seq, found))
         return false;
     for (high = found->count; low < high;) {
@@ -303,7 +343,8 @@ bool redis_seq_find(const struct redis_seq *seq, struct slice key, struct redis_
             high = middle;
     }
     *at = seq_at(seq, found, low);
-    return redis_seq_read(seq, at) && slice_equal(at->key, key);
+    return (low < found->count || !seq_is_large(found->next)) && redis_seq_read(seq, at) &&
+           slice_equal(at->key, key);
 }
 
 /* --- changing blocks */
@@ -405,6 +446,8 @@ static void seq_cut(const struct redis_seq *seq, struct redis_at *at)
     uint32_t goal = at->index == block->count - 1 ? block->size : at->index ? block->size / 2 : 0;
     struct redis_at cut;
 
+    if (block->count == 1 && block->size > BLOCK_ALONE)
+        seq_join(seq, at); /* the block that this one has split */
     if (block->size <= BLOCK_FULL || block->count < 2)
         return;
     cut = seq_at(seq, block, 1);
@@ -417,6 +460,13 @@ static void seq_cut(const struct redis_seq *seq, struct redis_at *at)
     seq_join(seq, at);
 }
 
+/* Returns whether `size` bytes of entries may be inserted into a block. */
+static bool seq_may_extend(const struct redis_block *block, uint32_t size)
+{
+    return block && !block->page && size <= BLOCK_ALONE &&
+           (block->count > 1 || block->size <= BLOCK_ALONE);
+}
+
 /* Inserts `count` entries of `size` bytes at a position, which is then before them, and returns
  * where to write them. seq_cut must follow. */
 static uint8_t *seq_make_gap(struct redis_seq *seq, struct redis_at *at, uint32_t count,
@@ -425,13 +475,13 @@ static uint8_t *seq_make_gap(struct redis_seq *seq, struct redis_at *at, uint32_
     struct redis_block *block = at->block;
     uint8_t *data;
 
-    if (!block || block->page) {
+    if (!seq_may_extend(block, size)) {
         struct redis_block *before = seq_split_before(seq, at);
         struct redis_block *after = before ? before->next : seq->tree->first;
 
-        block = before && !before->page ? before
-                : after && !after->page ? after
-                                        : seq_add(seq, before, &(struct redis_block){0});
+        block = seq_may_extend(before, size)  ? before
+                : seq_may_extend(after, size) ? after
+                                              : seq_add(seq, before, &(struct redis_block){0});
         *at = seq_at(seq, block, block == before ? block->count : 0);
     }
     data = seq_own(seq, block, size) + at->offset;

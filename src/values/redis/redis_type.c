@@ -25,6 +25,7 @@ static enum status type_apply(struct crdt_object *object, const struct dot *dot,
     struct redis_cache *cache = redis_cache_of(call);
 
     edit.work = cache ? &cache->work : NULL;
+    edit.lacks_large_entry = cache ? &cache->lacks_large_entry : NULL;
     edit.restored = cache ? cache->restored : SLICE_NONE;
     return redis_edit(object, dot, &edit, answers);
 }

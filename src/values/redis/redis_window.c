@@ -4,7 +4,8 @@
  *   WINDOW key sequence rank size [member]
  *
  * It replies with a struct redis_window, followed by the encoded entries from that rank on, or from
- * the first that is not before `member`. They end with the one that reaches `size` bytes. */
+ * the first that is not before `member`. They end with the one that reaches `size` bytes, or before
+ * a large one. */
 #include "ensure.h"
 #include "redis_room.h"
 
@@ -19,6 +20,8 @@ static void window_put_entries(const struct redis_seq *seq, struct redis_at at, 
 
         if (at.index == at.block->count)
             continue;
+        if (taken > 0 && at.block->size > WINDOW_SIZE_MAX)
+            break; /* the largest entry only just fits into a reply */
         if (!redis_seq_has(seq, at.block)) {
             taken += at.block->size;
             continue;

@@ -170,3 +170,62 @@ TEST(test_a_pop_writes_no_page)
     assert_int_equal(call_written, 0);
     SAYS("LRANGE k 0 1", "*2 $4 1000 $8 m0001000");
 }
+
+/* Runs a command whose last argument is `text`. */
+static const char *call_with(const char *name, const char *field, const char *text)
+{
+    const struct slice args[] = {slice_text(name), slice_text("k"), slice_text(field),
+                                 slice_text(text)};
+
+    return call_bytes(args, 4);
+}
+
+TEST(test_a_large_entry_is_cut_into_chunks_and_read_only_when_needed)
+{
+    static char text[100001];
+
+    for (size_t i = 0; i + 1 < sizeof text; i++)
+        text[i] = (char)('a' + i % 23);
+    call_new();
+    call_plain_max = 10000; /* chunks of 2,500 bytes */
+    call_pages(2000);
+    SAYS("HSET k a 1 c 3 e 5", ":3");
+    assert_string_equal(call_with("HSET", "b", text), ":1");
+    assert_string_equal(call_with("HSET", "d", text + 1), ":1");
+    named_count = 0;
+    redis_list_chunks(call_row(), name_page, NULL);
+    assert_in_range(named_count, 82, 85);
+    call_pages(2000);
+    SAYS("HMGET k a c e bb 0 z", "*6 $1 1 $1 3 $1 5 $-1 $-1 $-1");
+    SAYS("HSET k ab 1 bb 2 dd 4", ":3");
+    assert_in_range(call_fetched, 0, 5);
+    assert_in_range(call_written, 0, 100);
+    assert_string_equal(call("HGET k b") + strlen("$100000 "), text);
+    assert_string_equal(call("HGET k d") + strlen("$99999 "), text + 1);
+    SAYS("HDEL k b", ":1");
+    SAYS("HKEYS k", "*7 $1 a $2 ab $2 bb $1 c $1 d $2 dd $1 e");
+    named_count = 0;
+    redis_list_chunks(call_row(), name_page, NULL);
+    assert_in_range(named_count, 41, 44);
+}
+
+TEST(test_large_keys_may_differ_only_beyond_their_first_chunks)
+{
+    static char text[20001];
+
+    call_new();
+    call_plain_max = 10000;
+    memset(text, 'm', sizeof text - 1);
+    for (const char *last = "dbca"; *last; last++) {
+        text[sizeof text - 2] = *last;
+        assert_string_equal(call_with("ZADD", "0", text), ":1");
+    }
+    SAYS("ZADD k 0 m 0 n", ":2");
+    for (char last = 'a'; last <= 'e'; last++) {
+        const struct slice args[] = {slice_text("ZRANK"), slice_text("k"), slice_text(text)};
+        const char rank[] = {':', (char)('1' + last - 'a'), 0};
+
+        text[sizeof text - 2] = last;
+        assert_string_equal(call_bytes(args, 3), last < 'e' ? rank : "$-1");
+    }
+}

@@ -8,6 +8,7 @@
 
 #define PART_WORK 100u /* units (script.h) of a part, besides its step and its bytes */
 #define BYTES_PER_WORK 64u
+#define MEMORY_MAX EDGE_REPLY_MAX /* bytes; BLPOP can return the largest element */
 
 static const struct part_reply PART_NULL = {.kind = '_', .is_null = true};
 
@@ -37,7 +38,7 @@ struct part_reply compose_check(struct compose *c, struct part_reply reply)
     return PART_NULL;
 }
 
-/* Ends a command that exceeds a limit. It has those of a script. */
+/* Ends a command that exceeds a limit. */
 static void compose_exceed(struct compose *c, uint64_t limit, const char *unit)
 {
     (void)compose_fail(c, "ERR the script needs more than %" PRIu64 " %s", limit, unit);
@@ -55,8 +56,8 @@ void *compose_alloc(struct compose *c, uint64_t size)
 {
     void **block;
 
-    if (size > RESP_SCRIPT_MEMORY - c->memory)
-        compose_exceed(c, RESP_SCRIPT_MEMORY, "bytes of memory");
+    if (size > MEMORY_MAX - c->memory)
+        compose_exceed(c, MEMORY_MAX, "bytes of memory");
     if (c->has_failed)
         return NULL;
     if (!(block = malloc(sizeof *block + size))) {
@@ -215,7 +216,9 @@ void compose_finish_into(struct compose *c, struct buffer *string)
 
 bool run_composed(struct redis_run *run, const struct run_call *call, struct slice *reply)
 {
-    const struct redis_edit edit = {.alloc = run->call->alloc, .context = run->call->context};
+    const struct redis_edit edit = {.plain_max = run->call->plain_max,
+                                    .alloc = run->call->alloc,
+                                    .context = run->call->context};
     struct compose c = {.run = run,
                         .call = call,
                         .args = call->args,
@@ -225,6 +228,8 @@ bool run_composed(struct redis_run *run, const struct run_call *call, struct sli
     bool is_done;
 
     run->text.size = 0;
+    if (run->script.lua)
+        run->text.max = EDGE_REPLY_MAX; /* the reply need not fit into a message */
     call->command->compose(&c);
     if (c.error.size > 0) {
         run->text.size = 0;

@@ -30,7 +30,7 @@ struct compose_job *job_new(struct compose *c)
     if (!job_has_memory(c, job))
         return NULL;
     job->members.max = job->runs.max = job->run_ends.max = SIZE_MAX / 2;
-    job->output.blocks.max = job->output.entries.max = SIZE_MAX / 2;
+    job->output.blocks.max = job->output.entries.max = job->output.chunks.max = SIZE_MAX / 2;
     job->reply.max = c->run->text.max;
     return job;
 }
@@ -44,6 +44,7 @@ void run_job_end(struct redis_run *run)
     job_close_cursors(job);
     buffer_close(&job->output.blocks);
     buffer_close(&job->output.entries);
+    buffer_close(&job->output.chunks);
     buffer_close(&job->members);
     buffer_close(&job->runs);
     buffer_close(&job->run_ends);

@@ -32,6 +32,8 @@ struct job_output {
     bool has_chunks;
     struct buffer blocks;  /* struct output_block, in order */
     struct buffer entries; /* of the blocks that are in no chunk */
+    struct buffer chunks;  /* their list, as in a body */
+    uint32_t stored;       /* bytes of the last block that are in chunks */
 };
 
 /* Where a sorted run ends in the `members` and the `runs` of a job. */

@@ -11,9 +11,8 @@
 #define BYTES_PER_WORK 16u
 
 struct output_block {
-    uint32_t seq, count, size;
+    uint32_t seq, count, size, chunk_count;
     bool is_stored;
-    uint8_t chunk[CHUNK_NAME_SIZE];
 };
 
 bool job_wants_chunks(const struct compose *c, uint64_t weight)
@@ -41,16 +40,29 @@ static bool output_store(struct compose *c, uint32_t key_at, struct slice bytes,
     return !c->has_failed;
 }
 
-/* Moves the last block into a chunk, if the output has those. */
+/* Moves the last block into chunks, if the output has those. */
 static bool output_flush(struct compose *c, struct job_output *output, uint32_t key_at)
 {
     struct output_block *last = output_last(output);
 
     if (!output->has_chunks || !last || last->is_stored)
         return true;
-    if (!output_store(c, key_at, buffer_slice(&output->entries), last->chunk))
-        return false;
+    while (output->stored < last->size) {
+        uint32_t size =
+            (uint32_t)instant_min(redis_page_chunk_size(c->out.edit, last->count, last->size),
+                                  last->size - output->stored);
+        uint8_t head[PAGE_HEAD_SIZE];
+
+        if (!output_store(c, key_at, slice_of(output->entries.data + output->stored, size), head))
+            return false;
+        redis_page_put_size(head, output->stored, size);
+        if (!buffer_append(&output->chunks, head, sizeof head))
+            ensure_unreachable();
+        output->stored += size;
+        last->chunk_count++;
+    }
     last->is_stored = true;
+    output->stored = 0;
     output->entries.size = 0;
     return true;
 }
@@ -94,9 +106,13 @@ static struct slice output_encode(const struct redis_call *call, const struct jo
                                       .count = output->head.seq_count,
                                       .next_expiry = output->head.next_expiry};
     struct redis_layout layout = {.parts = &parts};
+    struct reader chunks = reader_over(buffer_slice(&output->chunks));
 
     for (size_t i = 0; i < count; i++) {
-        pages[i] = (struct redis_page){.name = all[i].chunk, .size = all[i].size};
+        pages[i] = (struct redis_page){
+            .chunks = read_slice(&chunks, all[i].chunk_count * PAGE_HEAD_SIZE).data,
+            .size = all[i].size,
+            .chunk_count = all[i].chunk_count};
         blocks[i] = (struct redis_block){.size = all[i].size, .count = all[i].count};
         if (all[i].is_stored)
             blocks[i].page = &pages[i];

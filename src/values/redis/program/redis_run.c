@@ -317,6 +317,8 @@ enum status redis_run(const struct value_call *call, const struct value_keys *ke
     run->keys = keys;
     run->out = reply;
     status = is_new ? run_open(run) : STATUS_OK;
+    if (run->cache)
+        run->cache->lacks_large_entry = false;
     if (status == STATUS_OK) /* copies of the announced keys must be loaded first */
         status = is_new && !keys->is_direct ? STATUS_COLD : run_units(run);
     /* The wait compares the revisions, and a validation would only delay its place in the queue. */
@@ -325,7 +327,8 @@ enum status redis_run(const struct value_call *call, const struct value_keys *ke
     suspension->size = run->answers.capacity + run->text.capacity + run->written.capacity +
                        run->decoded.capacity + run_job_size(run) +
                        (run->script.lua ? script_size(run->script.lua) : 0);
-    suspension->has_job = run->job != NULL;
+    /* Only a request that pauses keeps the chunks of a large entry until it has them all. */
+    suspension->has_job = run->job || (run->cache && run->cache->lacks_large_entry);
     if (status != STATUS_COLD && status != STATUS_INCOMPLETE)
         redis_run_abandon(suspension);
     return status;

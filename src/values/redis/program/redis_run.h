@@ -13,8 +13,9 @@
 /* What the value type keeps between calls (value_call.cache). */
 struct redis_cache {
     struct script_code_cache *code;
-    uint64_t work;         /* units (script.h) that all edits have used */
-    struct slice restored; /* as in struct redis_edit, while such a RESTORE runs */
+    uint64_t work;          /* units (script.h) that all edits have used */
+    struct slice restored;  /* as in struct redis_edit, while such a RESTORE runs */
+    bool lacks_large_entry; /* as in struct redis_edit, in the current time slice */
     uint32_t source_count;
     size_t source_bytes;
     struct blob *sources[RESP_SCRIPTS_MAX]; /* the texts of PROGRAM_SOURCE records */

@@ -2,11 +2,10 @@
 #include "files.h"
 #include "keyname.h"
 #include "redis_run.h"
-
-#define STEP_SIZE_MAX (VALUE_SIZE_MAX - 128u) /* so that every element fits into a chunk */
 #include "txn.h"
 
-#define STEP_WORK 50u /* units (script.h) of a step, besides its command */
+#define STEP_SIZE_MAX (EDGE_REPLY_MAX - 4096u) /* so that every entry fits into a reply */
+#define STEP_WORK 50u                          /* units (script.h) of a step, besides its command */
 #define KEY_ERROR                                                                                  \
     "-ERR invalid key: the maximum length is 1024 bytes, and the bytes 0x00 and 0x01 count "       \
     "twice\r\n"
@@ -74,15 +73,6 @@ bool run_apply(struct redis_run *run, struct slice name, struct slice steps,
     return true;
 }
 
-/* Returns whether a command only has strings, and none that is too long. */
-static bool key_takes_long(const struct run_call *call)
-{
-    for (uint32_t i = 0; i < call->count; i++)
-        if (call->args[i].size > STRING_SIZE_MAX)
-            return false;
-    return call->command->flags & CMD_LONG || call->command->run == redis_cmd_bitjoined;
-}
-
 /* Encodes the steps of a command on one key. They live as long as the value, which may point into
  * them. Returns an empty slice if they are too large. */
 static struct slice key_encode(struct redis_run *run, const struct run_call *call,
@@ -95,9 +85,12 @@ static struct slice key_encode(struct redis_run *run, const struct run_call *cal
     struct writer out;
     uint8_t *bytes;
 
-    for (uint32_t i = 0; i < call->count; i++)
+    for (uint32_t i = 0; i < call->count; i++) {
+        if (call->args[i].size > STRING_SIZE_MAX)
+            return SLICE_NONE;
         step.text.size += REDIS_ARG_SIZE + call->args[i].size;
-    if (head + step.text.size > STEP_SIZE_MAX && !key_takes_long(call))
+    }
+    if (head + step.text.size > STEP_SIZE_MAX)
         return SLICE_NONE;
     bytes = run->call->alloc(run->call->context, head + step.text.size);
     step.text.data = bytes + head;
@@ -177,7 +170,7 @@ bool run_on_key(struct redis_run *run, const struct run_call *call, unsigned at,
                         "bucket: use /v1/files, S3 or `gossamer file`\r\n");
     if (name.data != call->args[at].data && file_key_is_internal(name) && call->command->writes)
         return true;
-    *reply = slice_text("-ERR the command exceeds 8 MiB\r\n");
+    *reply = slice_text("-ERR the command exceeds 64 MiB\r\n");
     steps = key_encode(run, call, may_wait ? call->ticket : 0);
     if (steps.size == 0)
         return true;

@@ -129,8 +129,8 @@ static void send_long_command(struct client *client)
     }
     assert_false(client_send(client, "\r\n$2\r\nEX\r\n$"));
     assert_false(client_send(client, "1\r\n9\r\n"));
-    redis_hears(client, "-ERR a command is limited to 8 MiB (64 MiB for strings), and a value to "
-                        "http.value_max\r\n");
+    redis_hears(client, "-ERR a command is limited to 8 MiB (most have 64 MiB with "
+                        "placement=together), and a value to http.value_max\r\n");
 }
 
 TEST(test_a_command_above_8_MiB_leaves_the_others)

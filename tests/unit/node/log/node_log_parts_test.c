@@ -73,16 +73,25 @@ TEST(test_scattered_changes_are_replayed_without_their_chunks)
     net_delete(log.net);
 }
 
-TEST(test_an_element_that_fits_no_chunk_is_refused)
+/* The restarts make each chunk cold. The fields of the hash are found by their first chunks. */
+TEST(test_an_element_above_any_row_is_kept_in_chunks)
 {
+#define LARGE "local r, v = redis.call, ('0123456'):rep(1300000) "
+    static const char *const steps[] = {
+        LARGE "return r('rpush', 'l', 'a', v, 'b') + r('hset', 'h', 'a', 1, 'b', v, 'c', 3) == 6",
+        LARGE "r('rename', 'l', 'k') return r('hset', 'h', 'bb', 2) == 1",
+        LARGE "return r('lpop', 'k') == 'a' and r('lmove', 'k', 'm', 'left', 'left') == v",
+        LARGE "return r('hget', 'h', 'b') == v and r('lpop', 'm') == v and r('llen', 'k') == 1"};
     struct log_net log = log_net(3);
 
-    assert_string_equal(log_run(log, 0,
-                                "local v = ('x'):rep(2^23 - 200) "
-                                "return redis.call('rpush', 'l', v) + redis.call('rpush', 'l', v)"),
-                        ":3\r\n");
-    assert_memory_equal(log_run(log, 0, "return redis.call('rpush', 'l', ('x'):rep(2^23 - 60))"),
-                        "-ERR", 4);
-    assert_int_equal(log_barrier(log.net, 0), 1);
+    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
+        assert_string_equal(log_run(log, 1, steps[i]), ":1\r\n");
+        for (unsigned peer = 0; peer < 3; peer++) {
+            net_kill(log.net, peer);
+            net_boot(log.net, peer);
+            log.net->peers[peer].is_cold = true;
+            net_run(log.net, 3000);
+        }
+    }
     net_delete(log.net);
 }
