@@ -160,27 +160,43 @@ struct slice redis_dump(const struct redis_call *call, const struct redis_value 
     return writer_done(&out);
 }
 
-void redis_tell_dump(struct redis_call *call, const struct redis_value *value)
+/* Sets a value to that of the key without chunks, unless it has more than `most` bytes. */
+static enum status key_read_whole(struct redis_call *call, size_t most, struct redis_value *whole)
 {
-    struct redis_value whole = {
-        .type = value->type, .meta = value->meta, .body = redis_body(call, value)};
+    struct redis_parts parts;
 
-    if (whole.type == REDIS_NONE)
-        reply_null(call);
-    else if (whole.type != REDIS_STRING &&
-             redis_inline_chunks(call->edit, &whole.body, VALUE_SIZE_MAX) == STATUS_TOO_LARGE)
-        reply_error(call, "ERR the value is too large to read at once: the limit is 8 MiB");
-    else
-        reply_bulk(call, redis_dump(call, &whole));
+    *whole = *call->value;
+    if (whole->type == REDIS_STRING)
+        return STATUS_OK;
+    if (!redis_open(call, whole->type, &parts))
+        return STATUS_CORRUPT;
+    if (whole->type != REDIS_LONG_STRING)
+        return redis_parts_inline(call, &parts, most, &whole->body);
+    if (redis_text_size(call) > most)
+        return STATUS_TOO_LARGE;
+    whole->type = REDIS_STRING;
+    whole->body = redis_text_read(call, 0, SIZE_MAX);
+    return redis_is_void(call) ? STATUS_COLD : STATUS_OK;
 }
 
+/* A payload must fit into an argument of RESTORE. */
 void redis_cmd_dump(struct redis_call *call)
 {
-    struct redis_value plain = {.type = REDIS_STRING};
+    size_t most = instant_min(call->reply->max, STRING_SIZE_MAX);
+    struct redis_value whole;
+    struct slice dump = SLICE_NONE;
+    enum status status = key_is(call) ? key_read_whole(call, most, &whole) : STATUS_MISSING;
 
-    if (call->value->type == REDIS_LONG_STRING && redis_text_size(call) <= VALUE_SIZE_MAX)
-        plain.body = redis_text_read(call, 0, SIZE_MAX); /* only if redis_edit.plain_max is set */
-    redis_tell_dump(call, plain.body.size > 0 ? &plain : call->value);
+    if (status == STATUS_OK)
+        dump = redis_dump(call, &whole);
+    if (status == STATUS_TOO_LARGE && most < STRING_SIZE_MAX)
+        call->is_too_long = true; /* a program may have a larger reply */
+    else if (status == STATUS_TOO_LARGE || dump.size > STRING_SIZE_MAX)
+        reply_error(call, "ERR the value is too large to read at once: the limit is 64 MiB");
+    else if (status == STATUS_OK)
+        reply_bulk(call, dump);
+    else if (status != STATUS_CORRUPT) /* which redis_open has reported */
+        reply_null(call);
 }
 
 /* REPLACE, ABSTTL, IDLETIME n, FREQ n. False: an error is replied. */

@@ -264,6 +264,9 @@ bool redis_open(struct redis_call *call, enum redis_type type, struct redis_part
 void redis_close(struct redis_call *call, struct redis_parts *parts);
 /* Returns the encoded value. */
 struct slice redis_body(const struct redis_call *call, const struct redis_value *value);
+/* Encodes a collection without chunks. The results are those of redis_inline_chunks. */
+enum status redis_parts_inline(const struct redis_call *call, const struct redis_parts *parts,
+                               size_t most, struct slice *body);
 /* Encodes the changed value of a key, and moves entries into chunks if the body would be large. */
 struct slice redis_body_to_store(struct redis_call *call);
 
@@ -310,10 +313,9 @@ void redis_change_removing(const struct redis_seq *seq, struct redis_extent posi
                            const struct redis_block *part);
 
 /* --- redis_key.c */
-/* redis_dump serializes a value that is encoded and has no chunks. redis_tell_dump replies with any
- * value as DUMP does. redis_dumped parses such a payload; the type is NONE if it is invalid. */
+/* redis_dump serializes a value that is encoded and has no chunks. redis_dumped parses such a
+ * payload; the type is NONE if it is invalid. */
 struct slice redis_dump(const struct redis_call *call, const struct redis_value *value);
-void redis_tell_dump(struct redis_call *call, const struct redis_value *value);
 struct redis_value redis_dumped(const struct redis_call *call, struct slice dump);
 
 /* --- redis_window.c */

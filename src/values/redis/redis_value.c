@@ -341,28 +341,36 @@ bool redis_has_chunks(struct slice body)
     return has_page;
 }
 
+enum status redis_parts_inline(const struct redis_call *call, const struct redis_parts *parts,
+                               size_t most, struct slice *body)
+{
+    struct redis_layout layout;
+    bool is_loaded = true;
+    size_t size = 0;
+
+    for (uint32_t i = 0; i < parts->count; i++)
+        size += parts->seqs[i].tree->all.size + parts->seqs[i].tree->block_count * BLOCK_HEAD_SIZE;
+    if (size > most)
+        return STATUS_TOO_LARGE;
+    for (uint32_t i = 0; i < parts->count; i++)
+        for (struct redis_block *block = parts->seqs[i].tree->first; block; block = block->next)
+            is_loaded &= redis_seq_has(&parts->seqs[i], block);
+    if (!is_loaded)
+        return STATUS_COLD;
+    layout = redis_layout_of(call, parts);
+    layout.is_inlined = true;
+    *body = redis_layout_encode(call, &layout);
+    return STATUS_OK;
+}
+
 enum status redis_inline_chunks(const struct redis_edit *edit, struct slice *body, size_t most)
 {
     const struct redis_call call = {.edit = edit};
-    struct redis_layout layout;
     struct redis_parts parts;
-    size_t size = 0;
 
     if (!redis_has_chunks(*body))
         return STATUS_OK;
     if (!value_read(&call, redis_type_of(*body), *body, &parts))
         return STATUS_CORRUPT;
-    for (uint32_t i = 0; i < parts.count; i++)
-        size += parts.seqs[i].tree->all.size + parts.seqs[i].tree->block_count * BLOCK_HEAD_SIZE;
-    if (size > most)
-        return STATUS_TOO_LARGE;
-    for (uint32_t i = 0; i < parts.count; i++)
-        for (struct redis_block *block = parts.seqs[i].tree->first; block; block = block->next)
-            (void)redis_seq_has(&parts.seqs[i], block);
-    if (edit->chunks->is_missing)
-        return STATUS_COLD;
-    layout = redis_layout_of(&call, &parts);
-    layout.is_inlined = true;
-    *body = redis_layout_encode(&call, &layout);
-    return STATUS_OK;
+    return redis_parts_inline(&call, &parts, most, body);
 }

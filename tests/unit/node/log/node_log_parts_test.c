@@ -41,6 +41,24 @@ TEST(test_a_split_request_is_whole_or_absent_after_a_crash_at_any_moment)
     assert_true(abandoned > 1);
 }
 
+TEST(test_a_dump_above_any_row_is_restored)
+{
+    struct log_net log = log_net(3);
+
+    assert_string_equal(log_run(log, 0,
+                                "local r, v = redis.call, ('0123456'):rep(1300000) "
+                                "r('set', 's', v) r('restore', 't', 0, r('dump', 's')) "
+                                "return r('get', 't') == v"),
+                        ":1\r\n");
+    (void)log_run(log, 0, "for i = 1, 9000 do redis.call('rpush', 'l', i .. ('x'):rep(999)) end");
+    assert_string_equal(log_run(log, 1,
+                                "local r = redis.call r('restore', 'k', 0, r('dump', 'l')) "
+                                "return r('lindex', 'k', -1) == 9000 .. ('x'):rep(999)"),
+                        ":1\r\n");
+    assert_int_equal(log_barrier(log.net, 0), 4);
+    net_delete(log.net);
+}
+
 /* The strings fill the entry, so the row of the set follows in a later one. */
 TEST(test_scattered_changes_are_replayed_without_their_chunks)
 {
