@@ -13,6 +13,7 @@
 #define QUEUE_SIZE_MAX (32u << 20) /* bytes of entries, above which requests wait */
 #define FLUSH_US INSTANT_MS(20)    /* an idle log installs its last entry after this time */
 #define PAUSE_US INSTANT_S(3)      /* as long as the lease of a namespace lock */
+#define LATE_US INSTANT_MS(750)    /* a write that takes so long shows an overload */
 #define DRIVER_US INSTANT_S(10)
 #define FULL_US INSTANT_S(1)
 #define CONFLICT_US INSTANT_S(2) /* for which a conflict lengthens the backoff */
@@ -370,6 +371,17 @@ static void log_adopt(struct node *node, struct node_log *log, struct list *depo
     metric_add(&node->metrics, METRIC_LOG_TAKEOVERS, 1);
 }
 
+/* Returns whether the log has more work than it can do, given the entry that it has committed. */
+static bool log_is_behind(const struct node *node, const struct node_log *log,
+                          const struct log_entry *entry)
+{
+    if (log->queued_size > LOG_ENTRY_SIZE || node_log_is_busy(log))
+        return true;
+    return entry && !list_is_empty(&entry->waiters) &&
+           node->now >=
+               list_entry(entry->waiters.next, struct node_task, in_load)->started + LATE_US;
+}
+
 /* Advances the entries, and moves the tasks that are finished to `done`. */
 static void log_commit(struct node *node, struct node_log *log, struct list *done)
 {
@@ -386,7 +398,7 @@ static void log_commit(struct node *node, struct node_log *log, struct list *don
     blob_drop(&log->next);
     log->proposed = NULL;
     metric_add(&node->metrics, METRIC_LOG_ENTRIES, entry && entry->has_changes);
-    if (log->queued_size > LOG_ENTRY_SIZE || node_log_is_busy(log)) /* it is behind */
+    if (log_is_behind(node, log, entry))
         node_log_keep_alive(node, log);
     if (log_has_rows(entry)) {
         log->chosen = entry;

@@ -440,6 +440,37 @@ TEST(test_an_owner_that_a_lock_excludes_passes_its_requests_on)
     net_delete(log.net);
 }
 
+/* Holds all disks for `ms` during each of three writes. Returns whether the entry peer has then
+ * been asked to wait for the sequencer. */
+static bool is_excused_after(unsigned ms)
+{
+    struct log_net log = log_net(3);
+    struct node *entry = log.net->peers[log.owners[1]].node;
+    struct op op = log_increments(1);
+    bool is_excused;
+
+    log_increment(log.net, log.owners[1], 1);
+    for (unsigned i = 0; i < 3; i++) {
+        for (unsigned peer = 0; peer < 3; peer++)
+            log.net->peers[peer].is_held = true;
+        (void)net_ask(log.net, log.owners[1], &op);
+        net_run(log.net, ms);
+        for (unsigned peer = 0; peer < 3; peer++)
+            log.net->peers[peer].is_held = false;
+        net_run(log.net, 50);
+    }
+    is_excused =
+        node_peer(entry, log.net->peers[log.owners[0]].node->self)->excused_until > entry->now;
+    net_delete(log.net);
+    return is_excused;
+}
+
+TEST(test_a_sequencer_whose_writes_are_late_sends_notices)
+{
+    assert_false(is_excused_after(200));
+    assert_true(is_excused_after(850));
+}
+
 TEST(test_slow_disks_cause_no_takeover)
 {
     struct log_net log = log_net(3);
