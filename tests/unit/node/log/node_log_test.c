@@ -286,7 +286,7 @@ static struct log_net run_cold_script(const char *text, instant *took)
     struct slice name = slice_text(sha);
 
     log_increment(log.net, 0, 60);
-    net_run(log.net, 15000); /* until the sequencer has closed the keys */
+    net_run(log.net, 615000); /* until the sequencer has closed the keys */
     log.net->peers[log.owners[0]].is_cold = true;
     node_set_cache_limit(log.net->peers[log.owners[0]].node, 0);
     node_cache_clear(log.net->peers[log.owners[0]].node);
