@@ -174,6 +174,13 @@ bool node_is_together(const struct node *node, struct slice ns)
     return false;
 }
 
+bool node_reads_one(const struct node *node, struct slice ns)
+{
+    (void)node;
+    (void)ns;
+    return false;
+}
+
 enum bucket_mark node_bucket_mark(const struct node *node, struct slice ns)
 {
     (void)node;
