@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #define WINDOW_SIZE_MIN 1024u
+#define WINDOW_GROWTH UINT64_C(256) /* bytes for each entry that a cursor has passed */
 
 static void job_close_cursors(struct compose_job *job)
 {
@@ -118,6 +119,8 @@ bool job_cursor_read(struct compose *c, struct job_cursor *cursor)
 
     if (cursor->entry.size > 0)
         return true;
+    /* Windows grow with the rank, because a command with a limit may need only the first few. */
+    size = instant_min(size, WINDOW_SIZE_MIN + cursor->head.rank * WINDOW_GROWTH);
     if (reader_left(&cursor->rest) == 0 &&
         (cursor->head.rank >= cursor->head.count || !cursor_fetch(c, cursor, size, NULL)))
         return false;
