@@ -100,8 +100,8 @@ http:
   # write_timeout: 30s
   # timeout for requests that have no `timeout` parameter
   # request_timeout: 2s
-  # maximum size of a value; unless this is set, Redis clients may store 8 MiB, and strings of 64
-  # MiB
+  # maximum size of a value; unless this is set, Redis clients may store 8 MiB, and strings or
+  # elements of 64 MiB
   # value_max: 1MiB
   # accept HTTP/2 from clients, on all HTTP listeners and at the proxy; gRPC needs it
   # http2: true
