@@ -148,10 +148,8 @@ bool node_log_is_overdue(const struct node *node, const struct node_log *log,
 static bool checkpoint_may_wait(struct node *node, const struct node_log *log)
 {
     uint64_t growth = 4 * log_dirty_bytes(log);
-    struct space_settings settings;
 
-    node_space_settings(node, log->ns, &settings);
-    return log->keys != LOG_KEYS_UNKNOWN && settings.consistency != CONSISTENCY_ONE &&
+    return log->keys != LOG_KEYS_UNKNOWN && !node_reads_one(node, log->ns) &&
            !node_watch_has_namespace(node, log->ns) &&
            !(node_notify_classes(node, log->ns) & NOTIFY_EXPIRED) &&
            node_quota_has_space(node, log->ns, growth) &&

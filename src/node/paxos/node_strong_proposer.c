@@ -87,17 +87,16 @@ static bool round_take_promises(struct node *node, struct node_task *round)
  * trying to unlock the key. A quorum is still asked now and then, as the local row may be stale. */
 static bool round_stays_blocked(struct node *node, const struct node_task *round)
 {
-    struct crdt_order order;
+    struct dot lock;
 
     if (round->round.polls == 0 || round->round.polls > LOCAL_POLLS_MAX)
         return false;
     list_each (const struct node_task, task, &round->round.waiting, in_load)
         if (!node_task_runs(task) || task->op.kind != OP_GET)
             return false;
-    crdt_object_copy(&node->object_b, &node->object_a);
-    crdt_order_open(&node->object_b, &order);
-    return order.lock.stamp != 0 && order.lock.stamp == round->round.lock_holder.stamp &&
-           order.lock.actor == round->round.lock_holder.actor;
+    lock = crdt_order_locked(&node->object_a);
+    return lock.stamp != 0 && lock.stamp == round->round.lock_holder.stamp &&
+           lock.actor == round->round.lock_holder.actor;
 }
 
 void node_proposer_loaded(struct node *node, struct node_task *round, enum status status,

@@ -69,22 +69,19 @@ static bool txn_runs_here(const struct node *node, const struct dot *name)
 
 bool node_txn_is_live(struct node *node, struct slice row_key, const struct crdt_object *locked)
 {
-    SCRATCH struct crdt_object object;
-    SCRATCH struct crdt_order order;
+    struct dot name = crdt_order_locked(locked);
     const struct swim_view *view;
     uint64_t began_ms, now_ms = node_wall_ms(node);
 
     (void)row_key;
     if (!crdt_order_is_locked(locked))
         return false;
-    crdt_object_copy(&object, locked);
-    crdt_order_open(&object, &order);
-    began_ms = crdt_stamp_ms(order.lock.stamp);
+    began_ms = crdt_stamp_ms(name.stamp);
     if (now_ms > began_ms + REQUEST_TIMEOUT_MAX_MS || began_ms > now_ms + REQUEST_TIMEOUT_MAX_MS)
         return false;
-    if (node_txn_is_from(&order.lock, node->actor))
-        return txn_runs_here(node, &order.lock);
-    view = txn_coordinator(node, &order.lock);
+    if (node_txn_is_from(&name, node->actor))
+        return txn_runs_here(node, &name);
+    view = txn_coordinator(node, &name);
     return view && view->rank <= RANK_SUSPECT;
 }
 
