@@ -68,7 +68,7 @@ struct quorum_listing {
     bool is_locked;               /* one was found */
     uint8_t settled_min;          /* as in the request */
     uint8_t copies_min;           /* of a key that peers with has_passed are not asked about */
-    bool is_checking, is_checked; /* they are asked about `doubts`; have told */
+    bool is_checking, is_checked; /* the peers are asked about `doubts`; they have replied */
     struct buffer doubts;         /* n x (length u16 | key), ascending */
     bool has_epochs;              /* as in the request, like the next two */
     uint64_t at;

@@ -248,8 +248,8 @@ static double hll_tau(double x)
 
 static int64_t hll_count(const struct hll *hll)
 {
-    uint32_t lanes[4][64] = {0},
-             counts[64]; /* so that equal neighbours need not wait for each other */
+    uint32_t lanes[4][64] = {0}; /* so that equal neighbours need not wait for each other */
+    uint32_t counts[64];
     double size = HLL_SIZE, z;
 
     for (uint32_t i = 0; i < HLL_SIZE; i += 4) {
