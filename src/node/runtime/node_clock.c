@@ -165,7 +165,8 @@ static bool clock_vote(const struct node *node, int64_t prior, int64_t *median)
     *median = all[(count - 1) / 2];
     for (uint32_t i = 0; i < count; i++)
         agreeing += clock_apart(all[i], *median) < NEAR_MS;
-    if (agreeing < majority)
+    /* A clock that was outvoted does not become right because the other members have gone. */
+    if (agreeing < majority || (count == 1 && node->clocks.is_known && node->clocks.is_told))
         return false;
     for (uint32_t i = count - majority; i < majority; i++)
         if (clock_apart(all[i], prior) + AGAIN_MS < clock_apart(*median, prior))

@@ -560,6 +560,24 @@ static void assert_time_is_right(struct net *net, unsigned index)
                     right - 100, right + 100);
 }
 
+TEST(test_a_wrong_clock_stays_wrong_when_the_other_peers_have_left)
+{
+    struct net *net = net_formed(3, 3);
+
+    net->wall_ahead_ms[0] = HOUR_MS;
+    net_run(net, 15000);
+    for (unsigned i = 1; i < 3; i++) {
+        (void)net_do(net, i, &(struct op){.kind = OP_LEAVE});
+        for (unsigned ms = 0; ms < 2 * NET_FOREVER && !net->peers[i].stops; ms += 100)
+            net_run(net, 100);
+        net_kill(net, i);
+    }
+    net->wall_ahead_ms[0] += 500; /* which makes it vote again */
+    net_run(net, 15000);
+    assert_time_is_right(net, 0);
+    net_delete(net);
+}
+
 /* The two remaining clocks are close enough to form a majority. */
 TEST(test_a_failure_does_not_move_the_time)
 {
