@@ -60,6 +60,9 @@ bool node_gc_note_history(struct node *node, uint32_t partition, struct slice ro
  * such a row by itself, and does not fetch it from others. */
 bool node_gc_is_expired_version(struct node *node, struct slice ns, struct slice name,
                                 const struct crdt_object *object);
+/* Notes a row that another replica lacks. It will refuse an expired version, so that is dropped. */
+void node_gc_note_given(struct node *node, uint32_t partition, struct slice row_key,
+                        struct slice bytes);
 /* Schedules rounds where namespaces with these bits (node_history_bit) have such rows. */
 void node_gc_release_history(struct node *node, uint64_t namespaces);
 /* Assumes that every partition has some, because they were not noted before a start. */

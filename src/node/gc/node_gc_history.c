@@ -33,12 +33,26 @@ bool node_gc_is_expired_version(struct node *node, struct slice ns, struct slice
            history_is_current(node);
 }
 
+void node_gc_note_given(struct node *node, uint32_t partition, struct slice row_key,
+                        struct slice bytes)
+{
+    SCRATCH struct crdt_object object;
+    struct slice ns, name;
+
+    if (node->state.gc && store_key_is_version(row_key) && node_row_split(row_key, &ns, &name) &&
+        crdt_object_decode(bytes, &object) == STATUS_OK &&
+        node_gc_is_expired_version(node, ns, name, &object)) {
+        node->state.gc->history[partition].has_surplus = true;
+        history_expired(node, partition);
+    }
+}
+
 /* After a refusal, local rounds alternate with ordinary ones, which find out when it has ended. */
 bool node_gc_needs_local(struct node *node, uint32_t partition, const uint64_t *owners,
                          unsigned count)
 {
     const struct gc_history *history = &node->state.gc->history[partition];
-    bool is_stalled = count == 0;
+    bool is_stalled = count == 0 || history->has_surplus;
 
     if (!history->has_expired || node->history.count == 0 || node_lacks(node, partition) ||
         !place_owns(node->place, partition, node->self))

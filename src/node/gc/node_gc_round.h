@@ -142,6 +142,7 @@ struct node_gc {
         uint64_t namespaces; /* those with rows that history needs, as node_history_bit */
         uint32_t held;       /* the dead rows among them; if it is too low, a round counts again */
         bool has_expired;    /* a horizon may have passed versions since the last local round */
+        bool has_surplus;    /* another replica lacks such a version */
         bool was_local;      /* our last round was */
     } *history;              /* owned: per partition */
     uint32_t unseen;         /* owners given up elsewhere, since the last change of the layout */

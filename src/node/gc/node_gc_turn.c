@@ -54,7 +54,7 @@ static void gc_start_local(struct node *node, struct gc_round *round, bool is_go
     struct gc_history *history = &node->state.gc->history[round->partition];
 
     round->is_local = round->is_told = true;
-    history->has_expired = false;
+    history->has_expired = history->has_surplus = false;
     history->held = is_going ? history->held : 0;
     node_gc_due_whole(node, round->partition, 1);
     node_gc_range(node, round, is_going ? &node->state.gc->after : NULL);

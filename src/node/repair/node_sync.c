@@ -132,12 +132,13 @@ static void batch_settle(struct node *node, struct node_batch *batch)
 
 /* Appends one row to what is given. Without an object, or without room for it, the row is named all
  * the same: the asker must know that it lacks it. */
-static void batch_give(struct node_batch *batch, struct slice row_key, struct slice object)
+static void batch_give(struct node *node, struct node_batch *batch, struct slice row_key, struct slice object)
 {
     size_t size = 6 + row_key.size + object.size;
     struct writer out;
     uint8_t *room;
 
+    node_gc_note_given(node, batch->partition, row_key, object);
     if (batch->items.size + size > GIVE_BYTES_MAX) {
         size -= object.size;
         object = SLICE_NONE;
@@ -163,7 +164,7 @@ void node_batch_row(struct node *node, struct node_task *task, enum status statu
         uint8_t key[STORE_KEY_SIZE_MAX];
         struct slice row_key = node_task_key(task, key);
 
-        batch_give(batch, row_key, status == STATUS_OK ? object : SLICE_NONE);
+        batch_give(node, batch, row_key, status == STATUS_OK ? object : SLICE_NONE);
     } else {
         batch->is_failed |= status != STATUS_OK;
     }
@@ -295,7 +296,7 @@ static bool give_listed(struct node *node, struct node_batch *batch, struct slic
         if (slice_equal(row->key, row_key)) {
             if (row->full_size)
                 return false;
-            batch_give(batch, row_key,
+            batch_give(node, batch, row_key,
                        slice_of(row->value.data + STORE_RECORD_HEADER,
                                 row->value.size - STORE_RECORD_HEADER));
             return true;
@@ -325,7 +326,7 @@ static void node_give_keys(struct node *node, const struct sync_output *asked)
 
         if (!in.is_bad && !give_listed(node, batch, row_key, &at) &&
             !batch_start(node, batch, row_key, SLICE_NONE))
-            batch_give(batch, row_key, SLICE_NONE);
+            batch_give(node, batch, row_key, SLICE_NONE);
     }
     batch->is_filled = true;
     batch_settle(node, batch);
