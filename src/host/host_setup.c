@@ -10,11 +10,12 @@
 #include "host_order.h"
 #include "net/host_conn.h"
 #include "proxy/host_proxy.h"
+#include "storage/host_rocks_sizes.h"
 
 #define MARK_INTERVAL_MS 1000u
 #define MEMBERS_MAX (CELL_MAX + CELL_MAX / 4) /* one full view, and who comes while it splits */
 #define OPERATIONS_MAX 4096u
-#define LOG_MEMORY_PART 8u /* of storage.memory; the caches shrink as it is used */
+#define LOG_MEMORY_PART 2u /* of the budget for caches, which shrink as it is used */
 
 int host_setup_exit(enum status status)
 {
@@ -259,7 +260,8 @@ struct node_config host_setup_node(struct host *host, const struct host_sockets 
         .tables = host->tables,
     };
 
-    node.log_memory = host_config_memory(host->config, 1) / LOG_MEMORY_PART;
+    node.log_memory =
+        host_rocks_budget(host_config_memory(host->config, 1)).cache_size / LOG_MEMORY_PART;
     host_setup_changing(host, &node);
     host_setup_names(host, &node.name, &node.host);
     memcpy(node.addresses, sockets->advertised, sizeof node.addresses);

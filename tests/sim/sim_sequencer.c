@@ -42,6 +42,8 @@ static void sequencer_start(struct sim *sim)
         front_add_clients(front, others[prng_below(&front->rng, FRONT_COUNT(others))], 4);
     if (sim->seed % 4 != 0)
         front_add_clients(front, &FRONT_COPIES, 1);
+    if (sim->seed % 3 == 0)
+        front_add_clients(front, &FRONT_SCATTER, 1);
     front_make_strong(front);
 }
 

@@ -49,8 +49,7 @@ void *redis_open_alloc(struct value_open *open, size_t size)
     return open->free - size;
 }
 
-/* Takes over a reference to the contents of a chunk. */
-static void open_add_page(struct redis_page *page, struct blob *bytes)
+void redis_open_keep_page(struct redis_page *page, struct blob *bytes)
 {
     struct value_open *open = page->open;
     struct open_page *kept = redis_open_alloc(open, sizeof *kept);
@@ -59,15 +58,6 @@ static void open_add_page(struct redis_page *page, struct blob *bytes)
     open->pages = kept;
     open->memory += bytes->size;
     page->data = bytes->data;
-}
-
-uint8_t *redis_open_alloc_page(struct redis_page *page)
-{
-    struct blob *bytes = blob_new(page->size);
-
-    ensure(bytes);
-    open_add_page(page, bytes);
-    return bytes->data;
 }
 
 static void open_free(struct value_open *open)
@@ -165,11 +155,7 @@ static void open_reload(const struct redis_call *call, struct value_open *open,
         for (const struct open_page *kept = old.pages; kept; kept = kept->next)
             if (kept->page->place < new.page_count &&
                 layout->pages[kept->page->place] == kept->page)
-                open_add_page(new.pages[kept->page->place], blob_take(kept->bytes));
-        for (uint32_t i = 0; i < new.page_count; i++)
-            if (!layout->pages[i]->open)
-                memcpy(redis_open_alloc_page(new.pages[i]), layout->pages[i]->data,
-                       new.pages[i]->size);
+                redis_open_keep_page(new.pages[kept->page->place], blob_take(kept->bytes));
     }
     open_free(&old);
 }

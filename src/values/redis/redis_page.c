@@ -11,9 +11,13 @@
  * later version. When there are too many, the stretch that has most of them becomes a new chunk,
  * and one block. So a change writes a share of a chunk, and the body stays small.
  *
+ * An open value is stored after many changes, which may be scattered over all of its pages. A page
+ * with few of them only gets a patch (redis_patch.c), which is listed after its earlier chunks.
+ *
  * A chunk that is not in memory is read as if its blocks were empty. The result of the steps is
  * then void, and they run again when it has arrived (chunk_store.is_missing). */
 #include "ensure.h"
+#include "hash.h"
 #include "redis_room.h"
 
 #define PAGE_FULL_MIN 4096u   /* bytes; else twice inline_max, unless one block has more */
@@ -25,11 +29,14 @@
 #define LOOSE_SHARE 200u       /* of inline_max may be loose for each page, */
 #define LOOSE_PAGES 12u        /* as if there were so many at least */
 #define LOOSE_PAGES_DELTAS 72u /* or this many, if a larger value costs no more traffic */
+#define PATCHES_LEAST 4u       /* a page may have so many patches, */
+#define PATCHES_SPREAD 8u      /* and up to so many more, so that pages are rewritten in turn */
 #define VOID_SHARE 64u         /* so many void bytes of a page count as a loose one */
 /* Many scattered changes would rewrite all chunks at once, and stall the requests meanwhile. So
  * some stay loose, in a body that is a little smaller than that at which a sequencer stores it
  * again. */
-#define REWRITE_MAX (8u << 20)
+#define REWRITE_MAX (16u << 20)
+#define PATCHED_SHARE 16u /* so many bytes of a page that gets a patch count as a rewritten one */
 #define BODY_SIZE_MAX ((3u << 20) - (128u << 10))
 
 void redis_shelf_read(const struct redis_call *call, struct reader *in, struct redis_shelf *shelf)
@@ -44,11 +51,23 @@ void redis_shelf_read(const struct redis_call *call, struct reader *in, struct r
 
         if (!page || !(size & PAGE_CONTINUED))
             *(page = &shelf->pages[shelf->count++]) = (struct redis_page){.chunks = head};
-        size &= ~PAGE_CONTINUED;
+        if ((size & PAGE_PATCH) == PAGE_PATCH) {
+            page->patch_count++;
+            page->size = 0;
+        }
+        size &= ~PAGE_PATCH;
         in->is_bad |= size > UINT32_MAX - page->size;
         page->size += size;
         page->chunk_count++;
+        in->is_bad |= page->patch_count > 0 &&
+                      (page->patch_count != page->chunk_count - 1 ||
+                       page->patch_count > PAGE_PATCHES_MAX || page->size > CHUNK_SIZE_MAX);
     }
+}
+
+static uint32_t page_head_size(const uint8_t *head)
+{
+    return read_u32(&(struct reader){.data = head + CHUNK_NAME_SIZE, .size = 4}) & ~PAGE_PATCH;
 }
 
 /* Returns a chunk of a page, or nothing if it is not in memory. */
@@ -56,13 +75,14 @@ static struct slice page_read(const struct redis_call *call, const struct redis_
                               uint32_t index)
 {
     const uint8_t *head = page->chunks + (size_t)index * PAGE_HEAD_SIZE;
-    uint32_t size = read_u32(&(struct reader){.data = head + CHUNK_NAME_SIZE, .size = 4});
+    bool is_patch = index > 0 && page->patch_count > 0;
     struct chunk_store *chunks = call->edit->chunks;
     struct slice bytes;
 
     if (call->is_too_long) /* nobody will see the reply: it needs no more of them */
         return SLICE_NONE;
-    if (chunks->read(chunks->context, head, &bytes) && bytes.size == (size & ~PAGE_CONTINUED))
+    if (chunks->read(chunks->context, head, &bytes) &&
+        (is_patch ? bytes.size > 0 : bytes.size == page_head_size(head)))
         return bytes;
     chunks->is_missing = true;
     if (page->chunk_count > 1 && call->edit->lacks_large_entry)
@@ -75,11 +95,21 @@ struct slice redis_page_start(const struct redis_call *call, const struct redis_
     return page_read(call, page, 0);
 }
 
+/* Returns a writer for the contents of a page. `blob` gets their memory if the value is open. */
+static struct writer page_writer(const struct redis_call *call, const struct redis_page *page,
+                                 struct blob **blob)
+{
+    *blob = page->open ? blob_new(page->size) : NULL;
+    ensure(*blob || !page->open);
+    return writer_over(*blob ? (*blob)->data : redis_room(call, page->size), page->size);
+}
+
 const uint8_t *redis_page_data(const struct redis_call *call, struct redis_page *page)
 {
     struct slice only, *all = &only;
     bool is_loaded = true;
     struct writer out;
+    struct blob *blob;
 
     if (page->data || page->is_missing || call->is_too_long)
         return page->data;
@@ -93,10 +123,16 @@ const uint8_t *redis_page_data(const struct redis_call *call, struct redis_page 
     }
     if (page->chunk_count == 1 && !page->open)
         return page->data = all->data;
-    out = writer_over(page->open ? redis_open_alloc_page(page) : redis_room(call, page->size),
-                      page->size);
-    array_each (const struct slice, bytes, all, page->chunk_count)
-        write_slice(&out, *bytes);
+    out = page_writer(call, page, &blob);
+    for (uint32_t i = 0; i < page->chunk_count && page->patch_count == 0; i++)
+        write_slice(&out, all[i]);
+    if (page->patch_count > 0 && !redis_patch_apply(all, page->patch_count, &out)) {
+        call->edit->chunks->is_missing = true;
+        blob_drop(&blob);
+        return NULL;
+    }
+    if (blob)
+        redis_open_keep_page(page, blob);
     if (call->value && page->chunk_count > 1)
         call->value->visits += page->size / BYTES_PER_VISIT;
     return page->data = out.data;
@@ -210,9 +246,10 @@ struct slice redis_layout_encode(const struct redis_call *call, struct redis_lay
 
 /* Blocks that would become a chunk together: what is left of one, and what was added there. */
 struct page_stretch {
-    uint32_t seq, from, to; /* indexes in a layout */
-    size_t size;            /* bytes of their entries */
-    size_t loose;           /* bytes of the body that they would not need as a chunk */
+    uint32_t seq, from, to;           /* indexes in a layout */
+    size_t size;                      /* bytes of their entries */
+    size_t loose;                     /* bytes of the body that they would not need as a chunk */
+    const struct redis_page *patched; /* the page that a patch would do for, or NULL */
     bool is_chosen;
 };
 
@@ -221,26 +258,42 @@ static bool page_is_whole(const struct redis_block *block)
     return block->page && block->size == block->page->size;
 }
 
+/* Returns whether a stretch in one page should become a patch. The patches of a page stay smaller
+ * than the page, which keeps about the size of its first chunk. */
+static bool page_takes_patch(const struct redis_page *page, const struct page_stretch *stretch,
+                             size_t full)
+{
+    uint64_t most = PATCHES_LEAST + hash_xxh64(0, page->chunks, CHUNK_NAME_SIZE) % PATCHES_SPREAD;
+
+    return page->open && page->chunk_count == page->patch_count + 1 && page->patch_count < most &&
+           stretch->loose * most <= stretch->size && stretch->size <= 2 * full &&
+           stretch->size >= page_head_size(page->chunks) / 4 * 3;
+}
+
 /* Returns the stretch that begins at a block. A short one continues with the next chunk. */
 static struct page_stretch page_stretch(const struct redis_layout *layout, uint32_t seq,
                                         uint32_t from, size_t full)
 {
     struct page_stretch stretch = {.seq = seq, .from = from};
     const struct redis_page *page = NULL;
+    unsigned pages = 0;
 
     for (stretch.to = from; stretch.to < layout->counts[seq]; stretch.to++) {
         const struct redis_block *block = layout->blocks[seq][stretch.to];
 
         if (block->page && page && block->page != page && stretch.size >= full / 4)
             break;
-        if (block->page && block->page != page)
+        if (block->page && block->page != page) {
             stretch.loose += (block->page->size - block->page->live) / VOID_SHARE;
+            pages++;
+        }
         if (!block->page)
             stretch.loose += block->size;
         stretch.loose += stretch.to > from ? BLOCK_HEAD_SIZE + BLOCK_PLACE_SIZE : 0;
         stretch.size += block->size;
         page = block->page ? block->page : page;
     }
+    stretch.patched = pages == 1 && page_takes_patch(page, &stretch, full) ? page : NULL;
     return stretch;
 }
 
@@ -262,21 +315,64 @@ static void page_write(const struct redis_call *call, struct redis_page *page, u
     }
 }
 
-/* Returns one block in a new page, with the entries of several. */
-static struct redis_block *page_make(const struct redis_call *call, struct redis_block **blocks,
-                                     uint32_t count, size_t size)
+/* Returns one block with the entries of several, in a new page that has no chunks yet. The page has
+ * no contents if those of a block are not in memory. */
+static struct redis_block *page_join(const struct redis_call *call, struct redis_block **blocks,
+                                     uint32_t count)
 {
     struct redis_page *page = redis_room(call, sizeof *page);
     struct redis_block *made = redis_room(call, sizeof *made);
-    struct writer out = writer_over(redis_room(call, size), size);
+    bool is_loaded = true;
+    struct writer out;
+    struct blob *blob;
 
-    *made = (struct redis_block){.data = out.data, .page = page, .size = (uint32_t)size};
-    *page = (struct redis_page){.data = out.data, .size = made->size};
+    *made = (struct redis_block){.page = page};
     pointer_each (const struct redis_block, block, blocks, count) {
-        write_bytes(&out, block->data, block->size);
         made->count += block->count;
+        made->size += block->size;
+        is_loaded &= block->data || block->page->data;
     }
-    page_write(call, page, made->count);
+    *page = (struct redis_page){.size = made->size,
+                                .open = call->edit->open ? *call->edit->open : NULL};
+    if (!is_loaded)
+        return made;
+    out = page_writer(call, page, &blob);
+    pointer_each (const struct redis_block, block, blocks, count)
+        write_bytes(&out, block->data ?: block->page->data + block->from, block->size);
+    made->data = page->data = out.data;
+    if (blob)
+        redis_open_keep_page(page, blob);
+    return made;
+}
+
+static struct redis_block *page_make(const struct redis_call *call, struct redis_block **blocks,
+                                     uint32_t count)
+{
+    struct redis_block *made = page_join(call, blocks, count);
+
+    page_write(call, made->page, made->count);
+    return made;
+}
+
+/* Returns one block in a page that has one more patch than that of these blocks, or NULL. */
+static struct redis_block *page_patch(const struct redis_call *call, const struct redis_page *old,
+                                      struct redis_block **blocks, uint32_t count)
+{
+    struct slice patch = old ? redis_patch_make(call, old, blocks, count) : SLICE_NONE;
+    struct redis_block *made = patch.size > 0 ? page_join(call, blocks, count) : NULL;
+    size_t size = made ? (old->chunk_count + 1) * PAGE_HEAD_SIZE : 0;
+    struct writer out;
+
+    if (!made)
+        return NULL;
+    out = writer_over(redis_room(call, size), size);
+    write_bytes(&out, old->chunks, size - PAGE_HEAD_SIZE);
+    call->edit->chunks->write(call->edit->chunks->context, patch,
+                              write_room(&out, CHUNK_NAME_SIZE));
+    write_u32(&out, PAGE_PATCH | made->size);
+    made->page->chunks = out.data;
+    made->page->patch_count = old->chunk_count;
+    made->page->chunk_count = old->chunk_count + 1;
     return made;
 }
 
@@ -288,8 +384,12 @@ static void page_renew(const struct redis_call *call, struct redis_layout *layou
     struct redis_block **blocks = layout->blocks[stretch->seq];
     size_t goal = stretch->size / ((stretch->size + full - 1) / full);
     uint32_t made = stretch->from, *count = &layout->counts[stretch->seq];
+    struct redis_block *patched =
+        page_patch(call, stretch->patched, blocks + made, stretch->to - made);
 
-    for (uint32_t from = made, to; from < stretch->to; from = to) {
+    if (patched)
+        blocks[made++] = patched;
+    for (uint32_t from = made, to; !patched && from < stretch->to; from = to) {
         size_t size = blocks[from]->size;
         bool is_loaded = (size <= goal || !page_is_whole(blocks[from])) &&
                          redis_seq_has(&seq, blocks[from]); /* a large entry is not read */
@@ -300,7 +400,7 @@ static void page_renew(const struct redis_call *call, struct redis_layout *layou
             size += blocks[to]->size;
         blocks[made++] = !is_loaded || (to == from + 1 && page_is_whole(blocks[from]))
                              ? blocks[from]
-                             : page_make(call, blocks + from, to - from, size);
+                             : page_make(call, blocks + from, to - from);
     }
     memmove(blocks + made, blocks + stretch->to,
             (*count - stretch->to) * sizeof(struct redis_block *));
@@ -322,7 +422,9 @@ static void page_choose(struct page_stretch *all, uint32_t count, size_t wanted,
         ensure(most);
         most->is_chosen = true;
         chosen += most->loose;
-        rewritten += most->size > most->loose ? most->size - most->loose : 0;
+        rewritten += most->patched              ? most->size / PATCHED_SHARE
+                     : most->size > most->loose ? most->size - most->loose
+                                                : 0;
     }
 }
 

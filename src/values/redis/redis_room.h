@@ -2,6 +2,7 @@
 #ifndef GOSSAMER_REDIS_ROOM_H
 #define GOSSAMER_REDIS_ROOM_H
 
+#include "blob.h"
 #include "redis.h"
 
 /* Numbers are on disk: the first byte of a CRDT_REDIS. */
@@ -94,11 +95,12 @@ bool redis_text_write(struct redis_call *call, uint64_t from, struct slice bytes
 void redis_text_split(struct redis_call *call);
 
 /* --- redis_page.c: the chunks that hold the blocks of large sequences */
-/* A page is one chunk, or several if it has an entry that is too large for one. */
+/* A page is one chunk and its patches, or several if it has an entry that is too large for one. */
 struct redis_page {
     const uint8_t *chunks; /* chunk_count x PAGE_HEAD_SIZE bytes, as the body lists them */
     const uint8_t *data;   /* NULL until they are read */
     uint32_t size, chunk_count;
+    uint32_t patch_count;    /* among those chunks */
     uint32_t live, place;    /* while a value is encoded: the bytes in use, and its index */
     bool is_missing;         /* it was requested, and is not in memory */
     struct value_open *open; /* which keeps `data` between steps, or NULL */
@@ -142,6 +144,8 @@ struct redis_tree {
 #define BLOCK_PAGED 0x80000000u /* in the count of such a block */
 #define PAGE_HEAD_SIZE (CHUNK_NAME_SIZE + 4u)
 #define PAGE_CONTINUED 0x80000000u /* in the size of each chunk of a page but the first */
+#define PAGE_PATCH 0xC0000000u     /* instead, in the size that a patch gives its page */
+#define PAGE_PATCHES_MAX 15u
 /* Fills an empty tree with an array of blocks. */
 void redis_tree_build(struct redis_tree *tree, struct redis_block *blocks, uint32_t count);
 /* Adds a block after another one, or at the start if that is NULL. */
@@ -297,11 +301,18 @@ void redis_layout_list_pages(const struct redis_call *call, struct redis_layout 
 void redis_pages_make(const struct redis_call *call, struct redis_layout *layout);
 struct slice redis_layout_encode(const struct redis_call *call, struct redis_layout *layout);
 
+/* --- redis_patch.c */
+/* Returns the patch that turns a page into these blocks, or nothing if they need another page. */
+struct slice redis_patch_make(const struct redis_call *call, const struct redis_page *page,
+                              struct redis_block **blocks, uint32_t count);
+/* Fills `out` with the result of a chunk and its patches. False: they are malformed. */
+bool redis_patch_apply(const struct slice *chunks, uint32_t patch_count, struct writer *out);
+
 /* --- redis_open_value.c and redis_change.c. redis_open_value.h has the rest. */
 /* Returns uncleared memory that lives until the value is stored or closed. */
 void *redis_open_alloc(struct value_open *open, size_t size);
-/* Returns memory for the contents of a page, which lives as long as the open value uses it. */
-uint8_t *redis_open_alloc_page(struct redis_page *page);
+/* Takes over a reference to the contents of a page, for as long as the open value uses it. */
+void redis_open_keep_page(struct redis_page *page, struct blob *bytes);
 /* Replaces the open value of a call by the collection in its body, or by an empty one. */
 bool redis_change_reset(const struct redis_call *call, enum redis_type type,
                         struct redis_parts *parts);

@@ -277,7 +277,7 @@ static int seq_compare(const struct redis_block *block, uint32_t offset, struct 
 static bool seq_is_large(const struct redis_block *block)
 {
     return block && !block->data && block->page && !block->page->data && block->count == 1 &&
-           block->page->chunk_count > 1 && block->from == 0;
+           block->page->chunk_count > 1 && block->page->patch_count == 0 && block->from == 0;
 }
 
 /* Compares the first key of a block with another. The first chunk of a large entry usually decides
