@@ -104,6 +104,11 @@ static void direct_await(struct direct *direct)
         node_direct_begin(node, task);
         return;
     }
+    if (direct->has_failed) {
+        task->retry.waits += RUNS_PER_LOCK;
+        node_task_pause(node, task);
+        return;
+    }
     if (direct->is_asking) {
         task->retry.waits++;
         node_task_pause_for(node, task, QUERY_POLL_US); /* the answer ends the pause */
@@ -330,6 +335,10 @@ static void direct_advance(struct direct *direct)
     status = wants_pause ? STATUS_UNSUPPORTED : status;
     if (direct->has_asked && status != STATUS_COLD)
         node_query_forget(node, task);
+    /* As a kept reply, the failure to store a chunk or to list keys would answer every retry. */
+    direct->has_failed =
+        status == STATUS_UNREACHABLE || status == STATUS_DEADLINE || status == STATUS_LAYOUT;
+    status = direct->has_failed ? STATUS_COLD : status;
     if (status != STATUS_COLD)
         status = task->coord.verdict = direct_commit(direct, status, &has_changed);
     node_chunks_end(node, &direct->holders, has_changed ? CHUNKS_UNKNOWN : CHUNKS_NOT_SENT);

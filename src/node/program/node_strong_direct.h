@@ -50,6 +50,7 @@ struct direct {
     bool is_missing;           /* a row is being loaded */
     bool has_asked, is_asking; /* it has had a query; it waits for the answer to one */
     bool awaits_eviction;      /* it has run, but the namespace is too far above its quota */
+    bool has_failed;           /* it has met a failure of other peers, which may pass */
     bool is_void;              /* the run has taken such a row for absent */
     enum status status;        /* why the run cannot finish */
     uint32_t mark;
