@@ -322,8 +322,14 @@ void node_forward_expired(struct node *node, struct node_task *task)
     uint64_t id8 = task->away.to;
     bool is_news;
 
-    if (forward_stays(node, task))
+    if (forward_stays(node, task)) {
+        /* A sequencer that is alive still has the reply that a link may have lost. */
+        if (node_op_is_direct(&task->op) && node_peer(node, id8)->relinked_at > task->away.sent) {
+            node_away_failed(node, task);
+            forward_restart(node, task);
+        }
         return;
+    }
     is_news = node_forward_note_silence(node, task);
     forward_again(node, task);
     for (uint32_t i = 0; is_news && i < node->tasks.capacity; i++) {

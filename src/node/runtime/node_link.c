@@ -80,6 +80,8 @@ static void link_free(struct node *node, struct node_link *link, enum status rea
 
     ensure(link->state != LINK_FREE);
     node_trace(node, TRACE_LINK_CLOSED, link->id, peer, reason);
+    if (known && was_ready)
+        known->relinked_at = node->now;
     if (known && known->link == link) {
         known->link = NULL;
         known->is_refusing = reason == STATUS_REFUSED;
@@ -246,6 +248,8 @@ static enum status link_ready(struct node *node, struct node_link *link)
         peer->cut_at = 0;
     if (link->is_bulk && link->id & LINK_INBOUND)
         peer->bulk_in = link;
+    if (!link->is_bulk && link->id & LINK_INBOUND) /* an earlier dial may have failed unseen */
+        peer->relinked_at = node->now;
     if (!link->is_bulk && link_is_better(link, peer->link) && !link_adopt(link, peer))
         return STATUS_OVERLOAD;
     heap_set(&node->timers, &link->timer.in_timers, node->now + LINK_IDLE_US);

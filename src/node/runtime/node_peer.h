@@ -86,6 +86,7 @@ struct node_peer {
     instant cut_at;              /* when a dial was last met by silence; 0: never */
     bool is_refusing;            /* the last dial was refused, so its process is not running */
     instant excused_until;       /* it has announced a large commit, and may be silent so long */
+    instant relinked_at;         /* when a link last changed so that a message may have been lost */
     instant heard_at, missed_at; /* its last word; the last turn it let pass without any */
     uint64_t relay_key;          /* node_relay.c: the relay that was tried last */
     instant refused_until;       /* it is believed to run another release until then */

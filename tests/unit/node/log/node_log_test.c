@@ -224,6 +224,36 @@ TEST(test_a_retry_takes_effect_once_whenever_the_sequencer_dies)
     }
 }
 
+TEST(test_a_reply_that_a_bulk_link_has_lost_is_sent_again)
+{
+    struct log_net log = log_net(3);
+    struct net_peer *sequencer = &log.net->peers[log.owners[0]];
+    struct net_peer *entry = &log.net->peers[log.owners[1]];
+    struct op op = log_program("redis.call('incr', 'k') return string.rep('x', 100000)");
+    struct event down = {.kind = EVENT_LINK_DOWN, .link.reason = STATUS_CLOSED};
+    uint64_t takeovers;
+
+    assert_int_equal(net_do(log.net, log.owners[1], &op)->status, STATUS_OK);
+    net_run(log.net, 100);
+    takeovers = counted(log.net, METRIC_LOG_TAKEOVERS);
+    log.net->kept.ticket = net_ask(log.net, log.owners[1], &op);
+    net_run(log.net, 2);
+    down.link.link = node_peer(entry->node, sequencer->node->self)->bulk_in->id;
+    net_step(log.net, entry, &down);
+    net_run(log.net, 100); /* the sequencer has not noticed, and sends the reply there */
+    assert_int_equal(log.net->answered[log.net->kept.ticket % NET_ANSWERS], 0);
+    down.link.link = node_peer(sequencer->node, entry->node->self)->bulk_out->id;
+    net_step(log.net, sequencer, &down);
+    for (unsigned i = 0; i < 10; i++) { /* other requests show that it is alive */
+        (void)log_barrier(log.net, log.owners[1]);
+        net_run(log.net, 100);
+    }
+    assert_int_not_equal(log.net->answered[log.net->kept.ticket % NET_ANSWERS], 0);
+    assert_int_equal(script_number(log.net, log.owners[1], "k"), 2);
+    assert_int_equal(counted(log.net, METRIC_LOG_TAKEOVERS), takeovers);
+    net_delete(log.net);
+}
+
 TEST(test_a_deposed_sequencer_does_not_answer_from_its_memory)
 {
     struct log_net log = log_net(3);
