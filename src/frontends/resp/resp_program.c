@@ -337,6 +337,7 @@ static enum resp_verdict program_stopped(struct program_output *output)
         output->done++;
         return program_end(output);
     } else if (stop->kind != PROGRAM_NO_SOURCE) {
+        program->was_declined = !program->is_local && !program->has_returned && stop->kind == 0;
         program->is_local = true;
     }
     program->is_alone |= program->count == 1;
@@ -402,6 +403,13 @@ static enum resp_verdict program_failed(struct resp_call *call, const struct res
         failure.outcome = OUTCOME_NOT_STORED;
     if (failure.outcome == OUTCOME_NOT_STORED && status != STATUS_DEADLINE &&
         status != STATUS_UNREACHABLE) {
+        /* Only a sequencer can commit so much, and its reason to decline may have passed. */
+        if (program->was_declined && status == STATUS_TOO_LARGE) {
+            program->was_declined = program->is_local = false;
+            program->has_returned = true;
+            program->units = 0;
+            return RESP_OP;
+        }
         if (program->count > 1 ||
             (!program->is_needed && !(program->is_local && status == STATUS_TOO_LARGE)) ||
             resp_atomic_falls_back(call, status, program->is_local))

@@ -31,6 +31,8 @@ struct resp_program {
     bool is_needed;        /* its first command has no other way to run */
     bool is_alone;         /* the commands after the first one are not to be added */
     bool is_local;         /* it runs at this peer, and not at a sequencer */
+    bool was_declined;     /* by a sequencer, and has not been sent there again */
+    bool has_returned;     /* it has been */
     bool is_write;         /* a command may write */
     bool sends_sources;    /* the interpreter has lacked a script */
     uint32_t units;        /* 0: the program has not been encoded yet */

@@ -458,3 +458,23 @@ TEST(test_a_truncated_program_is_rejected_or_ends_after_a_unit)
     assert_int_equal(accepted, 3); /* after the head, the source and the script */
     owner_close(owner);
 }
+
+TEST(test_a_declined_program_that_is_too_large_for_its_peer_returns_once)
+{
+    const struct result too_large = {.status = STATUS_TOO_LARGE, .outcome = OUTCOME_NOT_STORED};
+
+    for (unsigned declines = 1; declines <= 2; declines++) {
+        struct owner *owner = owner_open_together();
+
+        assert_true(redis_ask(&owner->client, "EVAL " INCR_KEYS " 2 a b"));
+        for (unsigned i = 1; i <= declines; i++) {
+            assert_true(fail_op(owner, STATUS_UNSUPPORTED, OUTCOME_NOT_STORED));
+            assert_int_equal(owner->client.op.kind, OP_PROGRAM);
+            assert_int_equal(redis_reply(&owner->client, &too_large), i == 1);
+        }
+        while (declines == 1 && owner_answer(owner))
+            continue;
+        assert_has(client_take(&owner->client), declines == 1 ? ":2\r\n" : "too many keys");
+        owner_close(owner);
+    }
+}
