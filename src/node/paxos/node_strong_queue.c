@@ -202,8 +202,8 @@ static void queue_advance(struct node *node, struct node_task *round,
         is_first &= wait->ticket <= expected;
         is_next = is_first && allowed > 0;
         if (wait->flags & TICKET_DEFERS && is_empty) {
-            if (wait->outcome != WAIT_NOT_NEEDED) /* it will find nothing, and wait again */
-                queue_expect(node, &round->round, wait->ticket, wait->name.stamp);
+            /* It will wait again, unless a push comes before its attempt. */
+            queue_expect(node, &round->round, wait->ticket, wait->name.stamp);
             queue_release(round, task, wait->outcome);
         } else if (!is_empty && (wait->flags & TICKET_DEFERS || queue_wants(wait, object)) &&
                    (is_next || (is_first && queue_shares(reserved, wait)))) {
@@ -260,7 +260,7 @@ static void queue_leave(struct node *node, struct node_task *round,
 }
 
 /* Fills in task->coord.wait when a waiter arrives. A new ticket follows this peer's clock, so that
- * it is roughly comparable with those of other proposers. */
+ * it is roughly comparable with those of other keys. The key's hash keeps it distinct from them. */
 static void queue_admit(struct node *node, struct node_task *round, struct node_task *task,
                         const struct txn_message *message)
 {
@@ -284,7 +284,8 @@ static void queue_admit(struct node *node, struct node_task *round, struct node_
         queue_confirm(&round->round, &task->coord.wait);
     }
     if (own.number == 0 || own.number == TICKET_NEW) {
-        uint64_t now = node_wall_ms(node) * TICKETS_PER_MS;
+        uint64_t now = node_wall_ms(node) * TICKETS_PER_MS +
+                       hash_xxh64(0, task->op.key.data, task->op.key.size) % (TICKETS_PER_MS / 2);
 
         task->coord.wait.ticket = now > *last ? now : *last + 1;
     }
