@@ -5,6 +5,8 @@
 
 #include "redis_room.h"
 
+#define WHOLE_MAX 1e17 /* from which a double is written with an exponent */
+
 static void reply_bytes(struct redis_call *call, struct slice bytes)
 {
     call->is_too_long |= !buffer_append(call->reply, bytes.data, bytes.size);
@@ -60,8 +62,13 @@ void reply_digits(struct redis_call *call, const char *text)
 
 void reply_double(struct redis_call *call, double number)
 {
-    char text[REDIS_NUMBER_ROOM];
+    char text[REDIS_NUMBER_ROOM + 1];
 
+    if (number != 0 && fabs(number) < WHOLE_MAX && number == trunc(number)) { /* printf is slow */
+        text[REDIS_NUMBER_ROOM] = 0;
+        reply_digits(call, (const char *)redis_digits((int64_t)number, (uint8_t *)text).data);
+        return;
+    }
     if (isinf(number))
         snprintf(text, sizeof text, "%s", number > 0 ? "inf" : "-inf");
     else
