@@ -55,6 +55,7 @@ void node_log_entry_free(struct node *node, struct node_log *log, struct log_ent
 {
     if (!entry)
         return;
+    node_log_walks_note(log, entry);
     array_each (struct log_put, put, (struct log_put *)(void *)entry->puts.data,
                 entry->puts.size / sizeof(struct log_put)) {
         if (put->row)
@@ -88,7 +89,6 @@ struct log_facts node_log_inspect(struct slice row)
     if (row.size == 0 || crdt_object_decode(row, &object) != STATUS_OK)
         return (struct log_facts){0};
     return (struct log_facts){.version = object.entry_count == 1 ? crdt_order_version(&object) : 0,
-                              .gone = crdt_object_gone(&object),
                               .has_value = !crdt_object_is_dead(&object, 0) &&
                                            crdt_order_version(&object) > 1,
                               .is_locked = crdt_order_is_locked(&object)};

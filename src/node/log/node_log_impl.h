@@ -314,7 +314,7 @@ static inline struct log_entry *log_entry_at(const struct list *list, struct lis
 
 /* What an entry needs to know about a row. */
 struct log_facts {
-    uint64_t version, gone;
+    uint64_t version;
     bool has_value, is_locked;
 };
 struct log_facts node_log_inspect(struct slice row);
@@ -528,8 +528,8 @@ void node_log_count_reset(struct node_log *log);
 
 /* --- node_log_names.c */
 
-/* Reports a change to the listings in progress. `gone` is as from crdt_object_gone. */
-void node_log_walks_note(struct node_log *log, struct slice key, uint64_t gone);
+/* Shows the listings in progress the keys of an entry that is about to be freed. */
+void node_log_walks_note(struct node_log *log, const struct log_entry *entry);
 /* Ends those listings, and moves their tasks to `waiters`. */
 void node_log_walks_clear(struct node_log *log, struct list *waiters);
 

@@ -2,8 +2,8 @@
  * (docs/internals/log.md#listing-keys). The request is a barrier with a body.
  *
  * A walk reads the index in several steps, while requests continue. It also records the keys that
- * are in entries, or that change meanwhile. The result is therefore the state at the end of the
- * walk, and is returned when that state is committed.
+ * are installed meanwhile, and at its end those that are dirty or in entries. The result is
+ * therefore the state at the end of the walk, and is returned when that state is committed.
  *
  *   request   mode u8 | limit u32 | prefix size u16 | prefix | after
  *   reply     is_truncated u8 | count u32 | n x (size u16 | key)
@@ -90,12 +90,14 @@ bool node_log_names_reply(struct node *node, const struct op_list *request, stru
 
 /* --- the changes during a walk */
 
-static void walk_note(struct log_walk *walk, struct slice key, uint64_t gone)
+/* Notes the present state of a key, unless it is after `bound`, which may be empty. */
+static void walk_note(struct log_walk *walk, const struct log_row *row, struct slice bound)
 {
+    struct slice key = log_row_name(row);
     uint64_t *noted;
 
     if (walk->is_failed || !slice_has_prefix(key, walk->prefix) ||
-        slice_compare(key, walk->after) <= 0)
+        slice_compare(key, walk->after) <= 0 || (bound.size > 0 && slice_compare(key, bound) > 0))
         return;
     noted = map_get(&walk->changed, key);
     if (!noted && (noted = malloc(sizeof(*noted))) &&
@@ -105,27 +107,37 @@ static void walk_note(struct log_walk *walk, struct slice key, uint64_t gone)
     }
     walk->is_failed = !noted;
     if (noted)
-        *noted = gone;
+        *noted = node_log_row_gone(row);
 }
 
-void node_log_walks_note(struct node_log *log, struct slice key, uint64_t gone)
+static void walk_note_entry(struct log_walk *walk, const struct log_entry *entry,
+                            struct slice bound)
+{
+    if (entry)
+        array_each (const struct log_put, put, (const struct log_put *)(void *)entry->puts.data,
+                    entry->puts.size / sizeof(struct log_put))
+            if (put->row)
+                walk_note(walk, put->row, bound);
+}
+
+void node_log_walks_note(struct node_log *log, const struct log_entry *entry)
 {
     list_each (struct log_walk, walk, &log->walks, in_log)
-        walk_note(walk, key, gone);
+        walk_note_entry(walk, entry, SLICE_NONE);
 }
 
 /* Notes the keys that are dirty or in entries, because the index may not show them yet. */
-static void walk_note_unstored(const struct node_log *log, struct log_walk *walk)
+static void walk_note_unstored(const struct node_log *log, struct log_walk *walk,
+                               struct slice bound)
 {
-    const struct map_entry *at = NULL;
-    void *value;
-
-    while ((at = map_next(&log->rows, at, NULL, &value))) {
-        struct log_row *row = value;
-
-        if (row->pins > 0)
-            walk_note(walk, log_row_name(row), node_log_row_gone(row));
-    }
+    list_each (const struct log_row, row, &log->redo.dirty, in_dirty)
+        walk_note(walk, row, bound);
+    list_each (const struct log_entry, entry, &log->queue, in_log)
+        walk_note_entry(walk, entry, bound);
+    walk_note_entry(walk, log->proposed, bound);
+    walk_note_entry(walk, log->chosen, bound);
+    list_each (const struct log_entry, entry, &log->installed, in_log)
+        walk_note_entry(walk, entry, bound);
 }
 
 /* --- starting and ending */
@@ -183,7 +195,7 @@ static struct store_range walk_range(const struct log_walk *walk, struct slice f
 }
 
 /* Starts the first read. False: too many are in flight. */
-static bool walk_start(struct node *node, struct node_log *log, struct log_walk *walk,
+static bool walk_start(struct node *node, const struct node_log *log, struct log_walk *walk,
                        const struct node_task *task)
 {
     struct slice from = walk_index_key(node, task, walk->prefix);
@@ -204,7 +216,6 @@ static bool walk_start(struct node *node, struct node_log *log, struct log_walk 
         return false;
     read->row_key = blob_keep(log->ns);
     walk->read = read->ticket;
-    walk_note_unstored(log, walk);
     return true;
 }
 
@@ -354,6 +365,7 @@ static void walk_end(struct node *node, struct node_log *log, struct log_walk *w
     struct list *link = list_pop_front(&walk->waiter);
     struct node_task *task = link ? list_entry(link, struct node_task, in_load) : NULL;
 
+    walk_note_unstored(log, walk, bound);
     if (task && (walk->is_failed || log->epoch != walk->epoch || !walk_is_possible(node, log) ||
                  !walk_answer(node, log, walk, task, bound)))
         task->coord.verdict = STATUS_UNSUPPORTED;

@@ -53,7 +53,6 @@ static void key_commit(struct node *node, struct node_log *log, const struct log
     if (!node_log_key_change(node, log, row, encoded, update->value->body))
         ensure_unreachable();
     node_log_count_key(log, had, now->value.kind != CRDT_TOMBSTONE);
-    node_log_walks_note(log, log_row_name(row), node_log_row_gone(row));
 }
 
 /* Returns whether a change is large, and has replaced most of a string. */
@@ -141,7 +140,6 @@ void node_log_put(struct node *node, struct node_log *log, const struct log_writ
                              count */
         node_log_count_reset(log);
     node_log_count_key(log, before.has_value, after.has_value);
-    node_log_walks_note(log, write->key, after.gone);
     entry = node_log_entry_open(node, log, 0);
     entry->has_changes = true;
     entry->is_undated |= !has_history;

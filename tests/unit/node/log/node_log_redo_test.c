@@ -374,6 +374,27 @@ TEST(test_the_past_is_found_behind_the_rows_of_an_earlier_history)
     net_delete(log.net);
 }
 
+/* The expired keys make the listing take longer than the checkpoint. */
+TEST(test_a_listing_has_a_key_that_is_installed_behind_it)
+{
+    struct log_net log = log_net(3);
+    struct op list = {.kind = OP_LIST,
+                      .ns = slice_text(LOCKS),
+                      .is_brief = true,
+                      .list = {.limit = 10, .is_names_only = true, .may_end_dead = true}};
+
+    (void)log_run(log, 0, "for i=1,15000 do redis.call('SET','b'..i,1,'PX',1000) end return 1");
+    (void)log_barrier(log.net, log.owners[0]);
+    net_run(log.net, 1100);
+    command(log.net, 0, "SET a 1");
+    log.net->kept.ticket = net_ask(log.net, log.owners[0], &list);
+    (void)log_barrier(log.net, log.owners[0]);
+    assert_int_equal(log.net->answered[log.net->kept.ticket % NET_ANSWERS], 0);
+    net_run(log.net, 100);
+    assert_int_equal(log.net->kept.items, 1);
+    net_delete(log.net);
+}
+
 TEST(test_a_rollback_sees_changes_after_a_listing_of_its_time)
 {
     struct log_net log = leaderboard(true);
