@@ -31,6 +31,7 @@
 #define LOOSE_PAGES_DELTAS 72u /* or this many, if a larger value costs no more traffic */
 #define PATCHES_LEAST 4u       /* a page may have so many patches, */
 #define PATCHES_SPREAD 8u      /* and up to so many more, so that pages are rewritten in turn */
+#define PATCH_BLOCK_SIZE 3u    /* bytes of a patch for each block, about */
 #define VOID_SHARE 64u         /* so many void bytes of a page count as a loose one */
 /* Many scattered changes would rewrite all chunks at once, and stall the requests meanwhile. So
  * some stay loose, in a body that is a little smaller than that at which a sequencer stores it
@@ -250,6 +251,7 @@ struct page_stretch {
     size_t size;                      /* bytes of their entries */
     size_t loose;                     /* bytes of the body that they would not need as a chunk */
     const struct redis_page *patched; /* the page that a patch would do for, or NULL */
+    size_t patch_size;                /* about */
     bool is_chosen;
 };
 
@@ -266,7 +268,7 @@ static bool page_takes_patch(const struct redis_page *page, const struct page_st
     uint64_t most = PATCHES_LEAST + hash_xxh64(0, page->chunks, CHUNK_NAME_SIZE) % PATCHES_SPREAD;
 
     return page->open && page->chunk_count == page->patch_count + 1 && page->patch_count < most &&
-           stretch->loose * most <= stretch->size && stretch->size <= 2 * full &&
+           stretch->patch_size * most <= stretch->size && stretch->size <= 2 * full &&
            stretch->size >= page_head_size(page->chunks) / 4 * 3;
 }
 
@@ -291,6 +293,7 @@ static struct page_stretch page_stretch(const struct redis_layout *layout, uint3
             stretch.loose += block->size;
         stretch.loose += stretch.to > from ? BLOCK_HEAD_SIZE + BLOCK_PLACE_SIZE : 0;
         stretch.size += block->size;
+        stretch.patch_size += PATCH_BLOCK_SIZE + (block->page ? 0 : block->size);
         page = block->page ? block->page : page;
     }
     stretch.patched = pages == 1 && page_takes_patch(page, &stretch, full) ? page : NULL;
