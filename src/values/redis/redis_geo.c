@@ -310,7 +310,7 @@ static const struct {
     {"fromlonlat", 0, GEO_FROM_MEMBER | GEO_BY_POLYGON, 2, geo_read_place},
     {"byradius", 0, GEO_BY_BOX | GEO_BY_POLYGON, 2, geo_read_radius},
     {"bybox", 0, GEO_BY_RADIUS | GEO_BY_POLYGON, 3, geo_read_box},
-    {"bypolygon", GEO_BY_POLYGON, GEO_FROM | GEO_BY | GEO_BY_POLYGON, 1, geo_read_polygon},
+    {"bypolygon", GEO_BY_POLYGON, GEO_FROM | GEO_BY, 1, geo_read_polygon},
 };
 
 /* Reads the option at an argument and returns how many arguments it has; 0: an error is replied. */
