@@ -113,14 +113,20 @@ static void log_clear(struct node *node, struct node_log *log, struct list *wait
     blob_drop(&log->next);
 }
 
+static bool log_is_first_owner(struct node *node, const struct node_log *log)
+{
+    struct place_owners owners =
+        place_owners(node->place, node_partition_of(node, log->ns, slice_text(LOG_ANY_KEY)));
+
+    return place_owners_find(&owners, node->self) == 0;
+}
+
 /* Two sequencers depose each other until one is left alone for long enough. That should be the
  * first owner, to which new requests go. A takeover needs several rounds, so the backoff of the
  * others starts at the length of the round that has failed. */
 static void log_back_off(struct node *node, struct node_log *log)
 {
-    struct place_owners owners =
-        place_owners(node->place, node_partition_of(node, log->ns, slice_text(LOG_ANY_KEY)));
-    uint64_t unit = place_owners_find(&owners, node->self) == 0
+    uint64_t unit = log_is_first_owner(node, log)
                         ? FIRST_OWNER_US
                         : instant_min(node->now - log->driven_at, BACKOFF_MAX_US) + INSTANT_MS(1);
 
@@ -208,6 +214,25 @@ static void log_seal(struct node *node, struct node_log *log)
         log->chosen->installer = tail.id;
 }
 
+static bool entry_has_tasks(const struct log_entry *entry)
+{
+    return entry && (!list_is_empty(&entry->waiters) || !list_is_empty(&entry->barriers));
+}
+
+/* Returns whether another peer has begun a takeover, and this one has only checkpoints to write.
+ * Each of those would preempt the takeover, which needs several rounds in a row. */
+static bool log_gives_way(const struct node_log *log)
+{
+    if (log->state != LOG_LEADING || log->stored.promised <= log->ballot || log->hold ||
+        !list_is_empty(&log->waiters) || !list_is_empty(&log->barriers) ||
+        entry_has_tasks(log->chosen))
+        return false;
+    list_each (const struct log_entry, entry, &log->queue, in_log)
+        if (entry_has_tasks(entry))
+            return false;
+    return true;
+}
+
 /* Does the work that precedes a round. Returns OK, COLD if no round is to start, or why the log
  * fails. */
 static enum status log_prepare(struct node *node, struct node_log *log)
@@ -220,6 +245,8 @@ static enum status log_prepare(struct node *node, struct node_log *log)
     if (!node_space_is_together(node, log->ns) ||
         (log->state != LOG_FOLLOWING && log->layout != place_layout(node->place)))
         return STATUS_LAYOUT;
+    if (log_gives_way(log) && !log_is_first_owner(node, log))
+        return STATUS_CONFLICT;
     if (log->state == LOG_LEADING)
         status = node_log_recover(node, log);
     if (log->redo.is_read && !log->hold)
@@ -282,6 +309,7 @@ struct slice node_log_propose(struct node *node, struct node_task *round, struct
                                                                              : STATUS_OK;
     if (task->coord.verdict != STATUS_OK)
         return SLICE_NONE;
+    log->ballot = round->round.is_read_only ? log->ballot : round->round.ballot;
     is_current = !log->found && log->state != LOG_FOLLOWING && log->layout == round->round.layout;
     if (log->next && !node_log_tail_decode(blob_slice(log->next), &next))
         ensure_unreachable();

@@ -18,6 +18,7 @@ void node_log_note_register(struct node_log *log, const struct crdt_object *obje
     if (version < log->stored.version)
         return;
     log->stored.version = version;
+    log->stored.promised = crdt_order_promised(object);
     log->stored.id = object->value_count == 1 && node_log_tail_decode(object->values[0].body, &tail)
                          ? tail.id
                          : 0;

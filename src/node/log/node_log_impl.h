@@ -154,6 +154,7 @@ struct node_log {
     uint64_t driver;   /* its task; 0: there is none */
     struct blob *next; /* the tail that it proposes; NULL: it confirms the last one */
     uint64_t next_id;
+    uint64_t ballot;    /* of the last round */
     struct blob *found; /* a tail that this peer did not expect, and proposes again */
     uint64_t found_layout;
     instant flush_at;  /* when to propose an empty entry */
@@ -171,7 +172,7 @@ struct node_log {
     uint64_t work;         /* in this loop iteration */
     /* node_log_confirm.c */
     struct {
-        uint64_t version, id;
+        uint64_t version, id, promised;
     } stored; /* the latest tail that this peer has stored or queued; 0: not known yet */
     /* node_log_delay.c */
     struct list delayed;

@@ -105,6 +105,7 @@ static bool recovery_read_pages(struct node *node, struct node_log *log)
         }
         node_log_redo_count(node, log, row->value->size);
         node_log_row_free(node, log, row);
+        node_log_keep_alive(node, log);
     }
     for (uint64_t page = redo->read_page;
          page < redo->extent.next_page && page < redo->read_page + node_log_window(node); page++)

@@ -265,6 +265,28 @@ TEST(test_a_deposed_sequencer_does_not_answer_from_its_memory)
     net_delete(log.net);
 }
 
+/* Small changes of large rows wait five seconds for their checkpoint. A read has made the first
+ * owner the sequencer again by then, without changing the tail. */
+TEST(test_the_checkpoints_of_a_substitute_do_not_depose_the_first_owner)
+{
+    struct log_net log = log_net(3);
+    uint64_t before;
+
+    (void)log_run(log, 0, "for i=1,100 do redis.call('SET','b'..i,('x'):rep(1200)) end return 1");
+    (void)log_barrier(log.net, log.owners[0]);
+    net_kill(log.net, log.owners[0]);
+    (void)log_run(log, 1, "for i=1,100 do redis.call('EXPIRE','b'..i,1000) end return 1");
+    before = net_metric(log.net, log.owners[1], METRIC_LOG_CHECKPOINTS);
+    net_boot(log.net, log.owners[0]);
+    net_run(log.net, 3000);
+    assert_string_equal(log_run(log, 0, "return redis.call('EXISTS','b1')"), ":1\r\n");
+    net_run(log.net, 7000);
+    assert_int_equal(net_metric(log.net, log.owners[1], METRIC_LOG_CHECKPOINTS), before);
+    assert_int_equal(net_metric(log.net, log.owners[0], METRIC_LOG_CHECKPOINTS), 100);
+    assert_int_equal(net_metric(log.net, log.owners[0], METRIC_LOG_TAKEOVERS), 1);
+    net_delete(log.net);
+}
+
 TEST(test_a_sequencer_that_missed_entries_reads_a_quorum)
 {
     struct log_net log = log_net(3);
