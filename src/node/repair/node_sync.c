@@ -132,7 +132,8 @@ static void batch_settle(struct node *node, struct node_batch *batch)
 
 /* Appends one row to what is given. Without an object, or without room for it, the row is named all
  * the same: the asker must know that it lacks it. */
-static void batch_give(struct node *node, struct node_batch *batch, struct slice row_key, struct slice object)
+static void batch_give(struct node *node, struct node_batch *batch, struct slice row_key,
+                       struct slice object)
 {
     size_t size = 6 + row_key.size + object.size;
     struct writer out;

@@ -64,7 +64,8 @@ void reply_double(struct redis_call *call, double number)
 {
     char text[REDIS_NUMBER_ROOM + 1];
 
-    if (number != 0 && fabs(number) < WHOLE_MAX && number == trunc(number)) { /* printf is slow */
+    /* printf is slow, and most scores are whole numbers. */
+    if (number != 0 && fabs(number) < WHOLE_MAX && number == (double)(int64_t)number) {
         text[REDIS_NUMBER_ROOM] = 0;
         reply_digits(call, (const char *)redis_digits((int64_t)number, (uint8_t *)text).data);
         return;
