@@ -142,8 +142,8 @@ bool node_log_continue(struct node *node, struct node_log *log)
         return false;
     log->continue_at = INSTANT_NEVER;
     if (log->hold) {
-        node_log_rows_trim(node, log);
         hold_resume(node, log);
+        node_log_rows_trim(node, log); /* only now, or it would evict the row that was awaited */
     }
     return true;
 }

@@ -472,6 +472,22 @@ TEST(test_requests_do_not_time_out_while_a_script_makes_progress)
     net_delete(log.net);
 }
 
+TEST(test_a_paused_script_gets_the_rows_that_it_loads_without_free_memory)
+{
+    struct log_net log = log_net(3);
+    struct net_peer *sequencer = &log.net->peers[log.owners[0]];
+
+    for (unsigned i = 1; i <= 20; i++)
+        command(log.net, 1, "SET a%u %u", i, i + 1);
+    sequencer->node->config.log_memory = 1;
+    net_run(log.net, 20000);
+    sequencer->is_cold = true;
+    assert_string_equal(
+        log_run(log, 0, "local n=1;for i=1,20 do n=redis.call('GET','a'..n)or 0 end;return n+0"),
+        ":21\r\n");
+    net_delete(log.net);
+}
+
 TEST(test_a_paused_script_runs_again_at_the_next_sequencer)
 {
     struct log_net log = leaderboard(true);
