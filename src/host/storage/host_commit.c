@@ -157,16 +157,10 @@ static void *host_commit_run(void *context)
     struct host_commit *commit = context;
 
     do {
-        for (;;) {
-            uint32_t count;
-
-            /* A loop that waits for this very processor first: what it would add now shares the
-             * next sync. Where nobody waits for it this costs nothing. */
+        while (commit->held || !host_queue_is_empty(&commit->worker.queue)) {
+            /* If the loop is waiting for this core, what it adds now shares the next sync. */
             sched_yield();
-            count = host_commit_gather(commit);
-            if (count == 0)
-                break;
-            host_commit_batch(commit, count);
+            host_commit_batch(commit, host_commit_gather(commit));
         }
     } while (host_worker_wait(&commit->worker));
     return NULL;

@@ -52,6 +52,8 @@ struct host_ledger {
     struct buffer volumes; /* of struct ledger_volume, the newest last */
     _Atomic uint64_t used; /* bytes of all volumes */
     uint64_t last_freed;   /* the number of the latest list of extents to be freed */
+    /* A Bloom filter with one hash function, of the rows that have or have had a body. */
+    uint8_t *filter; /* owned */
     struct host_volume_writer writer;
     struct host_punch punch;
     /* Of the batch that is being built: */

@@ -26,6 +26,8 @@
 #define STEP_PART 256u /* of a full volume */
 /* A volume that replaces a rewritten one gets time to fill. New bodies are often soon replaced. */
 #define NEWEST_US INSTANT_S(5)
+#define FILTER_SIZE (128u << 10) /* bytes */
+#define FILTER_LOADED_MAX 65536u /* bodies; a store with more starts with a full filter */
 
 struct ledger_volume {
     uint32_t number, size, used;
@@ -65,6 +67,22 @@ static void ledger_append(struct buffer *buffer, const void *item, size_t size)
 {
     if (!buffer_append(buffer, item, size))
         ensure_unreachable();
+}
+
+/* Returns the byte of the filter for a row, and sets its bit. */
+static uint8_t *ledger_filter(const struct host_ledger *ledger, struct slice row_key, uint8_t *bit)
+{
+    uint64_t hash = hash_xxh64(0, row_key.data, row_key.size);
+
+    *bit = (uint8_t)(1u << hash % 8);
+    return &ledger->filter[hash / 8 % FILTER_SIZE];
+}
+
+static void ledger_filter_add(struct host_ledger *ledger, struct slice row_key)
+{
+    uint8_t bit, *byte = ledger_filter(ledger, row_key, &bit);
+
+    *byte |= bit;
 }
 
 /* Adds a row of the ledger to the batch. An empty value deletes it. */
@@ -130,16 +148,40 @@ static bool ledger_load_freed(void *context, const struct store_row *row)
     return true;
 }
 
-static enum status ledger_load_kind(struct host_rocks *rocks, char kind, store_visit *visit)
+static bool ledger_load_body(void *context, const struct store_row *row)
+{
+    ledger_filter_add(context, slice_of(row->key.data + 1, row->key.size - 1));
+    return true;
+}
+
+/* Returns END if there are at most `most` rows of a kind, and OK if there are more. */
+static enum status ledger_load_kind(struct host_rocks *rocks, char kind, uint32_t most,
+                                    store_visit *visit)
 {
     const char bounds[] = {kind, (char)(kind + 1)};
     struct store_range range = {.family = STORE_LEDGER,
                                 .from = slice_of(bounds, 1),
                                 .until = slice_of(bounds + 1, 1),
-                                .rows_max = UINT32_MAX,
+                                .rows_max = most,
                                 .bytes_max = UINT32_MAX};
-    enum status status = host_rocks_scan(rocks, &range, visit, &rocks->ledger);
 
+    return host_rocks_scan(rocks, &range, visit, &rocks->ledger);
+}
+
+static enum status ledger_load(struct host_rocks *rocks)
+{
+    struct host_ledger *ledger = &rocks->ledger;
+    enum status status = ledger_load_kind(rocks, 'v', UINT32_MAX, ledger_load_volume);
+
+    if (status == STATUS_END)
+        status = ledger_load_kind(rocks, 'f', UINT32_MAX, ledger_load_freed);
+    if (status != STATUS_END)
+        return status;
+    if (!(ledger->filter = calloc(1, FILTER_SIZE)))
+        return STATUS_MEMORY;
+    status = ledger_load_kind(rocks, 'b', FILTER_LOADED_MAX, ledger_load_body);
+    if (status == STATUS_OK)
+        memset(ledger->filter, 0xFF, FILTER_SIZE);
     return status == STATUS_END ? STATUS_OK : status;
 }
 
@@ -151,9 +193,7 @@ enum status host_ledger_open(struct host_rocks *rocks, char *detail)
     ledger->volumes.max = ledger->replaced.max = ledger->freed.max = SIZE_MAX / 2;
     map_init(&ledger->changed, UINT32_MAX, (const uint8_t[HASH_SEED_SIZE]){0});
     if (status == STATUS_OK)
-        status = ledger_load_kind(rocks, 'v', ledger_load_volume);
-    if (status == STATUS_OK)
-        status = ledger_load_kind(rocks, 'f', ledger_load_freed);
+        status = ledger_load(rocks);
     for (size_t i = 0; status == STATUS_OK && i < ledger_count(ledger); i++) {
         struct ledger_volume *volume = &ledger_volumes(ledger)[i];
         uint64_t size;
@@ -208,6 +248,8 @@ void host_ledger_close(struct host_rocks *rocks)
     buffer_close(&ledger->volumes);
     buffer_close(&ledger->replaced);
     buffer_close(&ledger->freed);
+    free(ledger->filter);
+    ledger->filter = NULL;
     ledger->used = ledger->last_freed = 0;
 }
 
@@ -219,14 +261,14 @@ static enum status ledger_find_body(struct host_rocks *rocks, struct slice row_k
                                     struct ledger_body *body)
 {
     const struct ledger_body *changed = map_get(&rocks->ledger.changed, row_key);
-    uint8_t key[KEY_SIZE];
+    uint8_t key[KEY_SIZE], bit, filtered = *ledger_filter(&rocks->ledger, row_key, &bit);
     struct store_row row = {.family = STORE_LEDGER, .key = slice_of(key, 1 + row_key.size)};
     struct store_pin pin = {.handle = NULL};
     enum status status;
     struct reader in;
 
     *body = changed ? *changed : (struct ledger_body){.hash = 0};
-    if (changed || rocks->ledger.used == 0)
+    if (changed || rocks->ledger.used == 0 || !(filtered & bit))
         return STATUS_OK;
     key[0] = 'b';
     memcpy(key + 1, row_key.data, row_key.size);
@@ -334,6 +376,7 @@ static void ledger_replace(struct host_rocks *rocks, struct slice row_key, struc
     if (old.extent.size > 0)
         ledger_append(&rocks->ledger.replaced, &old, sizeof old);
     if (body.extent.size > 0) {
+        ledger_filter_add(&rocks->ledger, row_key);
         host_extent_write(&out, body.extent);
         write_u64(&out, body.hash);
     }

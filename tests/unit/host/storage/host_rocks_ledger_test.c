@@ -134,6 +134,20 @@ TEST(test_a_body_is_written_once_and_freed_alone)
     end();
 }
 
+TEST(test_a_body_from_before_a_restart_is_freed)
+{
+    char detail[HOST_DETAIL_SIZE];
+    bool is_recovering;
+
+    begin();
+    put(1, 1, 1, SIZE);
+    put(2, 1, 2, SIZE);
+    assert_int_equal(host_rocks_reopen(rocks, &is_recovering, detail), STATUS_OK);
+    put(1, 2, 3, 100);
+    assert_true(bodies_await(directory, SIZE));
+    end();
+}
+
 TEST(test_an_empty_volume_is_removed)
 {
     begin();
