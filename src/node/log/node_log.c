@@ -551,6 +551,7 @@ static void node_logs_close(struct node *node)
     while (!list_is_empty(&node->state.logs->all))
         log_free(node, list_entry(node->state.logs->all.next, struct node_log, in_logs));
     map_close(&node->state.logs->by_name);
+    node_log_packer_close(node->state.logs);
     free(node->state.logs);
     node->state.logs = NULL;
 }

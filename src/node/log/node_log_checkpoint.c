@@ -13,6 +13,8 @@
 #define DIRTY_MAX 16384u    /* keys; a barrier waits for them all */
 #define ROWS_PER_ENTRY 256u /* more than it has changed keys */
 #define ROWS_PER_BARRIER 1024u
+#define ROWS_PER_PAUSE 64u      /* between the requests of a busy namespace */
+#define ROWS_ALONG 4u           /* with those requests, and one more for so many changed keys */
 #define CHEAP_SIZE 1024u        /* bytes by which a cheap row may exceed twice its changes */
 #define IDLE_US INSTANT_MS(200) /* without any change, after which cheap rows are written */
 #define CHEAP_AGE_US INSTANT_S(10)
@@ -185,29 +187,51 @@ static bool checkpoint_is_behind(const struct log_redo *redo, const struct log_r
            oldest->first_page + REDO_SLACK + redo->backlog / ROWS_PER_ENTRY < redo->excess_page;
 }
 
+/* Returns how many keys the open entry may take. Every replica installs them before the next
+ * commit, so while clients write, each of their entries takes only a few. */
+static uint32_t checkpoint_share(const struct node *node, const struct node_log *log, bool hurries)
+{
+    const struct log_redo *redo = &log->redo;
+
+    if (!list_is_empty(&log->barriers) || redo->backlog > 0)
+        return redo->unlogged_count + ROWS_PER_BARRIER;
+    if (hurries)
+        return redo->unlogged_count + ROWS_PER_ENTRY;
+    if (!list_is_empty(&log->queue))
+        return redo->unlogged_count / ROWS_ALONG + ROWS_ALONG;
+    return node->now >= log->driven_at + RETRY_US ? ROWS_PER_PAUSE : 0;
+}
+
 /* Returns false if keys are left for the next entry. */
 static bool checkpoint_keys(struct node *node, struct node_log *log, bool scans, bool is_idle)
 {
     struct log_redo *redo = &log->redo;
-    bool has_barriers = !list_is_empty(&log->barriers);
-    uint32_t left = redo->unlogged_count +
-                    (has_barriers || redo->backlog > 0 ? ROWS_PER_BARRIER : ROWS_PER_ENTRY);
-    uint64_t until = !checkpoint_may_wait(node, log) ? UINT64_MAX
-                     : has_barriers                  ? log->barrier_page
-                                                     : redo->excess_page;
+    uint64_t until = !checkpoint_may_wait(node, log)  ? UINT64_MAX
+                     : !list_is_empty(&log->barriers) ? log->barrier_page
+                                                      : redo->excess_page;
     size_t freed = 0, excess = list_is_empty(&log->cached) ? node_log_memory_excess(node) : 0;
+    uint32_t left = checkpoint_share(node, log, is_idle || until == UINT64_MAX || excess > 0);
     bool has_capacity = true;
 
-    list_each_safe (struct log_row, row, &redo->dirty, in_dirty) {
+    for (struct list *link = redo->dirty.next, *next; link != &redo->dirty; link = next) {
+        struct log_row *row = list_entry(link, struct log_row, in_dirty);
         bool is_pressed =
             row->first_page < until || redo->dirty_count > DIRTY_MAX || freed < excess;
 
+        next = link->next;
         if (!is_pressed && !scans)
             break;
+        if (!is_pressed && redo->scanned) {
+            next = redo->scanned;
+            redo->scanned = NULL;
+            continue;
+        }
         if (!is_pressed && !checkpoint_is_old(node, row, is_idle))
             continue;
-        if ((left == 0 || !has_capacity) && !checkpoint_is_behind(redo, row))
+        if ((left == 0 || !has_capacity) && !checkpoint_is_behind(redo, row)) {
+            redo->scanned = is_pressed ? redo->scanned : link;
             return false;
+        }
         freed += row->charged;
         if (!node_log_checkpoint(node, log, row, false))
             return false;

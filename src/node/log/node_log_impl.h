@@ -195,6 +195,7 @@ struct node_log {
         size_t unlogged_size; /* of those changes, and of the new replies */
         size_t dirty_size;    /* bytes of all changes */
         uint32_t dirty_count, unlogged_count;
+        struct list *scanned;     /* in `dirty`: the key at which a scan continues, or NULL */
         uint32_t backlog;         /* the dirty keys that large requests have added, at most */
         uint64_t excess_page;     /* the pages before this make it too long */
         struct buffer page_sizes; /* u64 for each page from there on */
@@ -258,6 +259,7 @@ struct node_logs {
     size_t held_size;     /* bytes of all paused requests */
     instant notified_at;  /* when the last notice went to the other peers */
     instant due;          /* of the timer; 0: it was never set */
+    struct ZSTD_CCtx_s *packer;
 };
 
 /* Returns the first page that has changes of a dirty key, or UINT64_MAX. */
@@ -385,6 +387,14 @@ bool node_log_delta_put(struct writer *out, struct slice base, struct slice valu
 /* Returns the value, or NULL if the difference is malformed. */
 struct blob *node_log_delta_apply(struct slice base, struct slice delta);
 
+/* --- node_log_pack.c */
+
+/* Returns a zstd frame, which lasts for this step, or an empty slice if that would save little. */
+struct slice node_log_pack(struct node *node, struct slice bytes);
+/* Returns the contents of such a frame, or NULL if it is malformed. */
+struct blob *node_log_unpack(struct slice frame);
+void node_log_packer_close(struct node_logs *logs);
+
 /* --- node_log_rows.c */
 
 /* Returns the row of a name, or NULL while it is being loaded. */
@@ -472,6 +482,7 @@ enum log_record_kind {
     RECORD_BEGIN,
     RECORD_MORE,
     RECORD_END,
+    RECORD_PACKED,
 };
 struct log_record {
     enum log_record_kind kind;

@@ -87,6 +87,8 @@ void node_log_key_clean(struct node *node, struct node_log *log, struct log_row 
     }
     redo->dirty_size -= row->changes.size;
     redo->dirty_count--;
+    if (redo->scanned == &row->in_dirty)
+        redo->scanned = row->in_dirty.next;
     list_remove(&row->in_unlogged);
     list_remove(&row->in_dirty);
     buffer_clear(&row->changes, 0);

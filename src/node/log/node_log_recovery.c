@@ -79,6 +79,21 @@ static void recovery_read_page(struct node *node, struct node_log *log, struct s
     }
 }
 
+/* Returns the records of a page's row, or NULL if they are lost. */
+static struct blob *recovery_records(struct slice row)
+{
+    SCRATCH struct crdt_object object;
+    struct log_record first;
+    struct reader in;
+
+    if (crdt_object_decode(row, &object) != STATUS_OK || crdt_object_is_dead(&object, 0))
+        return NULL;
+    in = reader_over(object.values[0].body);
+    return node_log_redo_take(&in, &first) && first.kind == RECORD_PACKED
+               ? node_log_unpack(first.bytes)
+               : blob_keep(object.values[0].body);
+}
+
 static struct log_row *recovery_page(struct node *node, struct node_log *log, uint64_t page)
 {
     uint8_t name[LOG_PAGE_NAME_MAX];
@@ -90,20 +105,21 @@ static struct log_row *recovery_page(struct node *node, struct node_log *log, ui
 static bool recovery_read_pages(struct node *node, struct node_log *log)
 {
     struct log_redo *redo = &log->redo;
-    SCRATCH struct crdt_object object;
     struct log_row *row;
 
     for (; redo->read_page < redo->extent.next_page &&
            (row = recovery_page(node, log, redo->read_page));
          redo->read_page++) {
-        if (crdt_object_decode(blob_slice(row->value), &object) == STATUS_OK &&
-            !crdt_object_is_dead(&object, 0)) {
-            recovery_read_page(node, log, object.values[0].body);
+        struct blob *records = recovery_records(blob_slice(row->value));
+
+        if (records) {
+            recovery_read_page(node, log, blob_slice(records));
         } else {
             log_note_loss(log);
             recovery_drop_parts(redo);
         }
-        node_log_redo_count(node, log, row->value->size);
+        node_log_redo_count(node, log, blob_slice(records).size);
+        blob_drop(&records);
         node_log_row_free(node, log, row);
         node_log_keep_alive(node, log);
     }

@@ -7,7 +7,8 @@
  * the earlier ones of that key, whose row may since have been deleted and collected.
  *
  * The recent records are a part of the tail. When they reach PAGE_SIZE_MIN, they become a page: the
- * row `namespace 0 0 J number` in LOG_NAMESPACE, which an entry installs like any other row.
+ * row `namespace 0 0 J number` in LOG_NAMESPACE, which an entry installs like any other row. If
+ * they can be compressed, the page has a single PACKED record with their zstd frame.
  *
  * If they are too large for a tail, they are cut into the bytes of a BEGIN record and of MORE
  * records, each in the page of a part. They count only when their own entry adds a page with an END
@@ -17,7 +18,7 @@
 #define PAGE_SIZE_MIN 4096u
 /* These bound the work of a takeover. */
 #define REDO_SIZE_MAX (16u << 20)
-#define REDO_PAGES_MAX 1024u
+#define REDO_PAGES_MAX 4096u
 #define PAGES_DELETED_MAX 256u /* by one entry */
 #define PART_SIZE (4u << 20)   /* two of them fit into a tail */
 #define RECENT_KEPT (1u << 20) /* bytes of the buffer */
@@ -51,7 +52,7 @@ bool node_log_redo_take(struct reader *in, struct log_record *record)
     record->name = read_slice(in, read_varint(in));
     record->bytes = read_slice(in, read_varint(in));
     record->kind = (enum log_record_kind)kind;
-    in->is_bad |= kind > RECORD_END;
+    in->is_bad |= kind > RECORD_PACKED;
     return !in->is_bad;
 }
 
@@ -108,18 +109,23 @@ static void redo_put_page(struct node_log *log, struct log_entry *entry, uint64_
 }
 
 /* Makes the recent records the next page. */
-static void redo_end_page(const struct node *node, struct node_log *log, struct log_entry *entry)
+static void redo_end_page(struct node *node, struct node_log *log, struct log_entry *entry)
 {
     struct log_redo *redo = &log->redo;
+    struct slice frame = node_log_pack(node, buffer_slice(&redo->recent));
 
     node_log_redo_count(node, log, redo->recent.size);
+    if (frame.size > 0) {
+        redo->recent.size = 0;
+        node_log_redo_put(log, &(struct log_record){.kind = RECORD_PACKED, .bytes = frame});
+    }
     redo_put_page(log, entry, redo->extent.next_page++, &redo->recent);
     buffer_clear(&redo->recent, RECENT_KEPT);
 }
 
 /* Moves the recent records into parts, which are queued before their entry. Their pages are made
  * later, one at a time, because copying them all would stall the loop. */
-static void redo_split(const struct node *node, struct node_log *log, struct log_entry *entry)
+static void redo_split(struct node *node, struct node_log *log, struct log_entry *entry)
 {
     struct log_redo *redo = &log->redo;
     struct reader in = reader_over(buffer_slice(&redo->recent));

@@ -2,7 +2,9 @@
  * A replica retains only the rows that it replaces. So a checkpoint also writes the versions in
  * between, as one retained row: the first of them whole, and the others as a run of changes.
  *
- *   run   the writer of the first version u32 | changes (node_log_change.c) */
+ *   run   the writer of the first version u32 | changes (node_log_change.c), or 0 and their frame
+ *
+ * The name of the row has the size of the run before it is compressed. */
 #include "node_log_impl.h"
 
 /* Returns a value as a version of history, which lasts for this step. */
@@ -24,6 +26,33 @@ static struct version run_version(struct node *node, struct log_value *value, st
         version.size = (uint32_t)(value->open ? node->value_type->encoded_size(value->open)
                                               : value->value.body.size);
     return version;
+}
+
+/* Compresses the changes of a run in place, if that is worth it. */
+static struct slice run_pack(struct node *node, struct writer *run)
+{
+    size_t head = sizeof(uint32_t);
+    struct slice frame = node_log_pack(node, slice_of(run->data + head, run->size - head));
+
+    if (frame.size > 0) {
+        run->size = head;
+        write_u8(run, 0);
+        write_slice(run, frame);
+    }
+    return writer_done(run);
+}
+
+/* Returns the changes that follow the writer of a run, which last for this step. */
+static struct reader run_unpack(struct node *node, struct reader in)
+{
+    struct blob *changes;
+
+    if (reader_left(&in) == 0 || in.data[in.at] != 0) /* no change has the size 0 */
+        return in;
+    changes = node_log_unpack(slice_of(in.data + in.at + 1, reader_left(&in) - 1));
+    if (changes)
+        effects_hold_blob(node->fx, changes);
+    return reader_over(blob_slice(changes));
 }
 
 void node_log_run_put(struct node *node, struct node_log *log, struct log_row *row)
@@ -50,6 +79,7 @@ void node_log_run_put(struct node *node, struct node_log *log, struct log_row *r
     version.run = writer_done(&run);
     version.until = row->key.now.time;
     name = node_version_name(log_row_name(row), &version, buffer);
+    version.run = run_pack(node, &run);
     bytes = node_version_wrap(node, &version, last->writer, row->key.now.value.stamp, &object);
     ensure(bytes.size > 0);
     node_log_entry_put_other(
@@ -75,8 +105,9 @@ static uint32_t run_find(const struct version *row, struct reader in,
 const struct version *node_log_run_versions(struct node *node, const struct version *row,
                                             const struct log_run_query *query, uint32_t *count)
 {
-    struct reader in = reader_over(row->run);
-    struct log_change change = {.writer = read_u32(&in)};
+    struct reader run = reader_over(row->run);
+    struct log_change change = {.writer = read_u32(&run)};
+    struct reader in = run_unpack(node, run);
     uint32_t left = run_find(row, in, query);
     struct dot previous = row->previous;
     SCRATCH struct crdt_order order;

@@ -328,6 +328,44 @@ TEST(test_the_redo_and_the_open_keys_stay_within_their_memory)
     net_delete(log.net);
 }
 
+TEST(test_a_busy_namespace_writes_a_few_rows_with_each_entry)
+{
+    struct log_net log = log_net(3);
+
+    for (unsigned i = 0; i < 800; i += 4)
+        command(log.net, log.owners[0], "MSET a%u 1 a%u 1 a%u 1 a%u 1", i, i + 1, i + 2, i + 3);
+    for (instant end = log.net->now + INSTANT_S(13); log.net->now < end;) {
+        uint64_t checkpoints = counted(log.net, METRIC_LOG_CHECKPOINTS);
+
+        command(log.net, log.owners[0], "INCR k");
+        assert_in_range(counted(log.net, METRIC_LOG_CHECKPOINTS) - checkpoints, 0, 8);
+    }
+    assert_in_range(counted(log.net, METRIC_LOG_CHECKPOINTS), 801, 802);
+    net_delete(log.net);
+}
+
+TEST(test_a_successor_reads_compressed_pages_and_runs)
+{
+    struct log_net log = log_net(3);
+    struct op past = {.kind = OP_GET, .ns = slice_text(LOCKS), .key = slice_text("k")};
+    const struct history_policy *policy;
+
+    set_history(log, 3600000);
+    net_run(log.net, 3000);
+    for (unsigned i = 0; i < 100; i++) {
+        command(log.net, log.owners[0], "SET k %c%03000u", 'a' + i % 26, i);
+        net_run(log.net, 2);
+        past.at = i == 27 ? op_time_of(log.net->peers[0].node->wall_ms) : past.at;
+        net_run(log.net, 2);
+    }
+    net_kill(log.net, log.owners[0]);
+    assert_int_equal(net_do(log.net, log.owners[1], &past)->status, STATUS_OK);
+    assert_memory_equal(log.net->reply.bodies[0], "b000", 4);
+    policy = node_policy(log.net->peers[log.owners[1]].node, past.ns);
+    assert_in_range(policy->unmarked, 1, 100 * 3000 / 3 / 10);
+    net_delete(log.net);
+}
+
 TEST(test_the_past_has_every_version_between_two_rows)
 {
     struct log_net log = leaderboard(true);
