@@ -93,6 +93,7 @@ static void host_on_check(struct ev_loop *loop, ev_check *watcher, int events)
     (void)loop;
     (void)events;
     host_refresh(host);
+    host->may_run_timer = true;
     edge_set_wall_us(host->edge, node_wall(host->node, host->wall_ms) * 1000 + host->wall_us);
     edge_set_wall_status(host->edge, node_wall_status(host->node, host->now, host->wall_ms),
                          host->wall_ms);
@@ -122,6 +123,7 @@ static void host_on_timer(struct ev_loop *loop, ev_timer *watcher, int events)
     if (host_udp_is_behind(host->udp) && host->timer_skips++ < TIMER_SKIPS_MAX)
         return;
     host->timer_skips = 0;
+    host->may_run_timer = false;
     if (instant_is_due(node_deadline(host->node), host->now))
         host_step(host, &event);
 }
@@ -243,6 +245,12 @@ static void host_on_prepare(struct ev_loop *loop, ev_prepare *watcher, int event
     (void)events;
     host->is_restless = false;
     host_settle(host);
+    /* Requests set the timer to start their batch or round. That needs no further poll. */
+    if (host->may_run_timer && instant_is_due(node_deadline(host->node), host->now) &&
+        !host_udp_is_behind(host->udp)) {
+        host_step(host, &(struct event){.kind = EVENT_TIMER});
+        host_settle(host);
+    }
     host_udp_flush(host->udp);
     host_links_flush(host->links); /* first, because a woken thread may take this core */
     host->is_restless |= host_storage_flush(host->storage);

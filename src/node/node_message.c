@@ -168,7 +168,10 @@ void node_message(struct node *node, struct node_link *link, const struct frame 
         node_scan_asked(node, peer, frame, message);
         break;
     case MESSAGE_OP_REPLY:
-        node_forward_answered(node, peer, frame, message);
+        if (frame->request == 0 && message->op_reply.tail != 0)
+            node_log_committed(node, &message->op_reply);
+        else
+            node_forward_answered(node, peer, frame, message);
         break;
     case MESSAGE_PUT_ACK:
     case MESSAGE_OBJ:

@@ -31,7 +31,7 @@ RESP_BUILD(resp_any_build)
         work->last = position->size > 0 ? ANY_AFTER : ANY_FROM_START;
     call->op->kind = OP_LIST;
     call->op->list.limit = ANY_WINDOW - (uint32_t)work->number;
-    call->op->list.may_end_dead = true;
+    call->op->list.may_end_dead = call->op->list.is_names_only = true;
     call->op->list.is_snapshot = work->last == ANY_SNAPSHOT;
     call->op->list.marks_empty = !resp_is_ordered(call);
     if (work->last == ANY_AFTER || work->last == ANY_ONWARD)

@@ -122,6 +122,9 @@ static void away_drop(struct node_task *task, uint64_t peer)
         task->away.sent = task->away.sent_too;
     }
     task->away.too = 0;
+    if (task->away.early)
+        list_remove(&task->in_load);
+    blob_drop(&task->away.early);
 }
 
 static void away_fail(struct node *node, struct node_task *task, uint64_t peer)

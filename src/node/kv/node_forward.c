@@ -18,6 +18,7 @@
 #define LAST_US_MAX INSTANT_S(10)   /* with more time left, a lost request would wait too long */
 #define DELETE_US_MAX INSTANT_S(4)  /* the deletes of a flush have a minute, and a client waits */
 #define EXTEND_US_MAX INSTANT_S(30) /* after which a request's timeout is no longer restarted */
+#define EARLY_US INSTANT_MS(50)     /* after which a held reply is requested again */
 #define BUSY_RTTS 32u /* round trips for which an owner that keeps talking is waited for */
 #define QUIET_RTTS 4u /* it may send nothing for so long while a transaction holds the lock */
 #define MARGIN 8      /* of a turn: for the way there, and clocks that run apart */
@@ -322,9 +323,10 @@ void node_forward_expired(struct node *node, struct node_task *task)
     uint64_t id8 = task->away.to;
     bool is_news;
 
-    if (forward_stays(node, task)) {
+    if (task->away.early || forward_stays(node, task)) {
         /* A sequencer that is alive still has the reply that a link may have lost. */
-        if (node_op_is_direct(&task->op) && node_peer(node, id8)->relinked_at > task->away.sent) {
+        if (task->away.early ||
+            (node_op_is_direct(&task->op) && node_peer(node, id8)->relinked_at > task->away.sent)) {
             node_away_failed(node, task);
             forward_restart(node, task);
         }
@@ -472,6 +474,43 @@ static bool forward_goes_elsewhere(struct node *node, struct node_task *task, ui
     return true;
 }
 
+/* Keeps an early reply until its entry is known to be committed. False: it is already. */
+static bool forward_holds(struct node *node, struct node_task *task,
+                          const struct message_op_reply *reply)
+{
+    struct message_op_reply kept = *reply;
+    struct writer out;
+
+    list_remove(&task->in_load);
+    task->away.early_version = reply->tail;
+    task->away.tail_layout = reply->tail_in;
+    if (!node->above->log_holds_reply(node, task))
+        return false;
+    blob_drop(&task->away.early);
+    task->away.early = blob_new(sizeof kept + reply->context.size + reply->object.size);
+    ensure(task->away.early);
+    out = writer_over(task->away.early->data, task->away.early->size);
+    kept.route = kept.took = kept.session = SLICE_NONE;
+    kept.context.data = out.data + sizeof kept;
+    kept.object.data = kept.context.data + kept.context.size;
+    kept.tail = 0;
+    write_bytes(&out, &kept, sizeof kept);
+    write_slice(&out, reply->context);
+    write_slice(&out, reply->object);
+    task->away.turn_end = instant_min(node->now + EARLY_US, task->deadline);
+    heap_set(&node->timers, &task->timer.in_timers, task->away.turn_end);
+    return true;
+}
+
+void node_forward_release(struct node *node, struct node_task *task)
+{
+    struct message message = {.kind = MESSAGE_OP_REPLY};
+
+    memcpy(&message.op_reply, task->away.early->data, sizeof message.op_reply);
+    effects_hold_blob(node->fx, blob_take(task->away.early));
+    node_forward_answered(node, task->away.to, &(struct frame){.request = task->id}, &message);
+}
+
 void node_forward_answered(struct node *node, uint64_t peer, const struct frame *frame,
                            const struct message *message)
 {
@@ -482,7 +521,7 @@ void node_forward_answered(struct node *node, uint64_t peer, const struct frame 
     node_history_raise(node, reply->floor);
     if (frame->request == 0 && reply->object.size > 0)
         node_forward_extend(node, peer, reply->object, instant_min(reply->revision, EXTEND_US_MAX));
-    if (task && forward_is_late_success(task, peer, reply)) {
+    if (task && reply->tail == 0 && forward_is_late_success(task, peer, reply)) {
         forward_outcome(node, reply, &outcome);
         node_hot_answered(node, task, &outcome);
         node_finish(node, task, &outcome);
@@ -490,6 +529,8 @@ void node_forward_answered(struct node *node, uint64_t peer, const struct frame 
     }
     if (!task || task->step != STEP_AWAY || (task->away.to != peer && task->away.too != peer))
         return; /* an answer that came after we had gone elsewhere */
+    if (reply->tail != 0 && forward_holds(node, task, reply))
+        return;
     if (status_from_wire(reply->status) == STATUS_DEADLINE && node->now < task->deadline &&
         forward_takes_turns(&task->op) && reply->outcome != OUTCOME_NOT_STORED)
         return; /* its turn is as good as over, and it may be stored: as if it were silent */

@@ -87,6 +87,8 @@ bool node_forward_yields(struct node *node, struct node_task *task);
  * may be silent for `excused_us` from now. */
 void node_forward_extend(struct node *node, uint64_t sequencer, struct slice ns,
                          uint64_t excused_us);
+/* Finishes a task with the early reply that it has held. */
+void node_forward_release(struct node *node, struct node_task *task);
 /* Fails over after a link to a peer has failed. Only the requests that were queued on the link
  * `unsent` cannot arrive: a request may be on an earlier link, or already on the next one. */
 void node_forward_lost(struct node *node, uint64_t peer, link_id unsent);

@@ -140,6 +140,8 @@ static void reply_edge(struct node *node, const struct node_task *task,
                      .session = outcome->session,
                      .load = node_load(node),
                      .floor = node->history.floor,
+                     .tail = task->away.early_version,
+                     .tail_in = task->away.early_version ? task->away.tail_layout : 0,
                      .object = outcome->object}};
 
     for (uint8_t i = 0; i < outcome->route_count; i++) {

@@ -286,6 +286,8 @@ static void log_drive(struct node *node, struct node_log *log)
     }
     if (log->state != LOG_FOLLOWING)
         log_seal(node, log);
+    node_log_try_entry_peer(node, log);
+    log->early.version = 0;
     log->driver = driver->id;
     log->driven_at = node->now;
     node_task_hash(node, driver);
@@ -475,8 +477,10 @@ static void log_round_done(struct node *node, struct node_task *driver,
     }
     node_logs_wake(node, node->now);
     node_log_resume(node, &tasks, &common);
-    if (is_write && log->state == LOG_LEADING)
+    if (is_write && log->state == LOG_LEADING) {
         node_log_note_quorum(node, log, outcome);
+        node_log_early_finish(node, log);
+    }
     if (log->state == LOG_LEADING && log->redo.is_read && !node_log_is_busy(log))
         node_log_resume(node, &log->waiters, &(struct node_outcome){.status = STATUS_COLD});
 }
@@ -523,6 +527,7 @@ static void log_free(struct node *node, struct node_log *log)
 
     list_init(&waiters);
     log_clear(node, log, &waiters);
+    list_move_all(&waiters, &log->early.held);
     while ((link = list_pop_front(&waiters)))
         ensure(!node->fx); /* only when the node is deleted */
     (void)map_remove(&node->state.logs->by_name, log->ns);
@@ -539,7 +544,7 @@ void node_log_drop(struct node *node, struct node_log *log)
     if (log->driver == 0 && !log->hold && log->loads == 0 && !log->is_reading &&
         !log->is_flushing && !log->chosen && list_is_empty(&log->queue) &&
         list_is_empty(&log->waiters) && list_is_empty(&log->barriers) &&
-        !node_log_is_installing(node, log, 0))
+        list_is_empty(&log->early.held) && !node_log_is_installing(node, log, 0))
         log_free(node, log);
 }
 

@@ -142,6 +142,13 @@ bool node_log_row_is_committed(const struct node_log *log, struct slice key, uin
 /* Returns the outcome with which a confirmed request that has read only such keys continues. */
 struct node_outcome node_log_confirmation(struct node *node);
 
+/* --- node_log_early.c: replies that their entry peer holds until it has accepted their entry */
+
+/* Returns true if a task must wait with its early reply for node_forward_release. */
+bool node_log_holds_reply(struct node *node, struct node_task *task);
+/* Handles the sequencer's notice that the entry was committed without this peer. */
+void node_log_committed(struct node *node, const struct message_op_reply *notice);
+
 /* --- node_log_hold.c: requests that take longer than a step */
 
 /* A paused request. It keeps its open keys, and no other request of its namespace runs. */
@@ -212,7 +219,7 @@ bool node_log_delays(struct node *node, uint64_t to, const struct frame *head,
 /* Starts to install the chosen entry of a tail that `task` is writing in place of `old`. A TASK_PUT
  * has the field `skipped` of its message in op.kv.meta. */
 void node_log_install(struct node *node, const struct node_task *task, struct slice old,
-                      struct slice tail);
+                      struct slice tail, uint64_t version);
 /* Returns true if a finished write is that of a tail. Its task then continues with
  * node_task_stored when the rows are installed too. */
 bool node_log_tail_stored(struct node *node, uint64_t task, enum status status);

@@ -35,9 +35,7 @@ void node_log_row_queued(struct node *node, struct node_write *, struct slice ro
         node_log_note_register(log, object);
 }
 
-/* Returns whether this peer could vote on the register, and is a majority together with the other.
- */
-static bool confirm_is_pair(struct node *node, const struct node_log *log, uint64_t other)
+bool node_log_is_pair(struct node *node, const struct node_log *log, uint64_t other)
 {
     uint64_t prefix = node_key_prefix(node, slice_text(LOG_NAMESPACE), log->ns);
     struct place_owners owners = place_owners(node->place, place_partition(node->place, prefix));
@@ -52,7 +50,7 @@ uint64_t node_log_vouch(struct node *node, struct slice ns, uint64_t sequencer)
 {
     const struct node_log *log = node_log_find(node, ns);
 
-    return log && node_space_is_together(node, ns) && confirm_is_pair(node, log, sequencer)
+    return log && node_space_is_together(node, ns) && node_log_is_pair(node, log, sequencer)
                ? log->stored.version
                : 0;
 }
@@ -93,7 +91,7 @@ bool node_log_is_confirmed(struct node *node, const struct node_log *log,
            away->tail_version <= log->stored.version &&
            (log->stored.id == log->last.id || (log->next && log->stored.id == log->next_id)) &&
            node->now < task->started + FRESH_US && node_log_is_leading(node, log) &&
-           confirm_is_pair(node, log, task->origin);
+           node_log_is_pair(node, log, task->origin);
 }
 
 struct node_outcome node_log_confirmation(struct node *node)

@@ -9,6 +9,8 @@
 #define DELAY_US INSTANT_MS(25)
 #define DELAY_ROUNDS 4u /* of the usual length, in addition */
 #define HEDGE_MIN_US INSTANT_MS(1)
+#define TRIAL_US INSTANT_MS(20) /* between trials; it doubles with each that fails */
+#define TRIAL_DOUBLINGS 8u
 #define DELAYED_SIZE_MAX (4u << 20) /* bytes that may stay delayed after their round */
 
 /* The next message for one owner. */
@@ -113,6 +115,26 @@ bool node_log_delays(struct node *node, uint64_t to, const struct frame *head,
     return true;
 }
 
+void node_log_try_entry_peer(struct node *node, struct node_log *log)
+{
+    uint64_t peer = 0;
+
+    log->tried = 0;
+    if (!log->next || !log->proposed || log->fast_count != 1 || node->now < log->trial_at)
+        return;
+    list_each (const struct node_task, task, &log->proposed->waiters, in_load) {
+        if (task->kind != TASK_OP || task->away.tail_version == 0)
+            continue;
+        if (task->origin == log->fast[0])
+            return;
+        peer = task->origin;
+    }
+    if (peer == 0)
+        return;
+    node_log_send_delayed(node, log);
+    log->fast[0] = log->tried = peer;
+}
+
 void node_log_note_quorum(struct node *node, struct node_log *log,
                           const struct node_outcome *outcome)
 {
@@ -126,6 +148,12 @@ void node_log_note_quorum(struct node *node, struct node_log *log,
             continue;
         fast[count++] = outcome->route[i].id8;
         took_us = outcome->route[i].took_us > took_us ? outcome->route[i].took_us : took_us;
+    }
+    if (log->tried != 0) {
+        log->trials = count == 1 && fast[0] == log->tried
+                          ? 0
+                          : (uint8_t)instant_min(log->trials + 1u, TRIAL_DOUBLINGS);
+        log->trial_at = node->now + (TRIAL_US << log->trials);
     }
     log->quorum_us = (7 * log->quorum_us + took_us) / 8;
     log->send_at = list_is_empty(&log->delayed) ? INSTANT_NEVER : log->delayed_until;

@@ -174,12 +174,21 @@ struct node_log {
     struct {
         uint64_t version, id, promised;
     } stored; /* the latest tail that this peer has stored or queued; 0: not known yet */
+    /* node_log_early.c */
+    struct {
+        uint64_t version, peer;         /* of the early replies of this round; 0: there are none */
+        uint64_t accepted, accepted_in; /* the latest version that releases replies; its layout */
+        struct list held;               /* the tasks with a reply for a later version */
+    } early;
     /* node_log_delay.c */
     struct list delayed;
     instant delayed_until, send_at; /* the second is earlier while a round is running */
     uint64_t quorum_us;             /* a moving average of the time to a write quorum */
     uint64_t fast[ROUTE_MAX];       /* the other owners in the last write quorum */
     uint8_t fast_count;
+    uint8_t trials;   /* of an entry peer as the fast owner, since one has succeeded */
+    uint64_t tried;   /* that peer, during such a round; otherwise 0 */
+    instant trial_at; /* the next one is not before this */
     /* node_log_rows.c */
     struct map rows; /* key -> struct log_row */
     struct list cached;
@@ -354,13 +363,25 @@ void node_log_unhold(struct node *node, struct node_log *log, struct list *waite
 
 /* --- node_log_confirm.c */
 
+/* Returns whether this peer could vote on the register, and is a majority with the other one. */
+bool node_log_is_pair(struct node *node, const struct node_log *log, uint64_t other);
 /* Notes a row of the register. node_log_row_queued does that for each one that is written. */
 void node_log_note_register(struct node_log *log, const struct crdt_object *object);
 void node_log_row_queued(struct node *node, struct node_write *write, struct slice row_key,
                          const struct crdt_object *object);
 
+/* --- node_log_early.c */
+
+/* This peer has stored a tail and installed its chosen entry, in the current layout. */
+void node_log_early_accepted(struct node *node, struct node_log *log, uint64_t tail,
+                             uint64_t version);
+/* Announces a commit to the peer that holds its replies, if the quorum has not included it. */
+void node_log_early_finish(struct node *node, struct node_log *log);
+
 /* --- node_log_delay.c */
 
+/* Makes the entry peer of the proposed entry the fast owner, so that it can get early replies. */
+void node_log_try_entry_peer(struct node *node, struct node_log *log);
 void node_log_send_delayed(struct node *node, struct node_log *log);
 /* Learns from a stored tail which owners are slow. */
 void node_log_note_quorum(struct node *node, struct node_log *log,

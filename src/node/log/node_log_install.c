@@ -17,6 +17,7 @@ struct log_install {
     uint64_t task; /* that writes the tail */
     uint64_t layout;
     uint64_t id, stable; /* of the tail */
+    uint64_t version;    /* of the register with it */
     struct blob *entry;  /* the rows */
     struct reader rows;  /* that have no task yet */
     uint32_t in_flight;
@@ -60,7 +61,7 @@ static void install_finish(struct node *node, struct log_install *install)
 {
     enum status status = install->tail_status != STATUS_OK ? install->tail_status : install->status;
     struct node_log *log = install->log;
-    uint64_t task = install->task, id = install->id;
+    uint64_t task = install->task, id = install->id, version = install->version;
     struct list *link = node->state.logs->installs.next;
 
     if (status == STATUS_OK && install->layout != place_layout(node->place))
@@ -76,6 +77,8 @@ static void install_finish(struct node *node, struct log_install *install)
     install_free(install);
     node_log_installed(node, log, id, status == STATUS_OK);
     node_task_stored(node, task, status);
+    if (status == STATUS_OK)
+        node_log_early_accepted(node, log, id, version);
 }
 
 static bool install_start_row(struct node *node, struct log_install *install,
@@ -160,7 +163,7 @@ static struct slice install_skipped(const struct node *node, const struct node_t
 }
 
 void node_log_install(struct node *node, const struct node_task *task, struct slice old,
-                      struct slice bytes)
+                      struct slice bytes, uint64_t version)
 {
     struct slice skipped = install_skipped(node, task, old);
     struct node_log *log = node_log_of(node, task->op.key);
@@ -171,6 +174,7 @@ void node_log_install(struct node *node, const struct node_task *task, struct sl
     ensure(log && install);
     *install = (struct log_install){.log = log,
                                     .task = task->id,
+                                    .version = version,
                                     .layout = place_layout(node->place),
                                     .tail_status = STATUS_COLD};
     list_init(&install->loading);

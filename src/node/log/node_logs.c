@@ -50,6 +50,7 @@ struct node_log *node_log_of(struct node *node, struct slice ns)
     list_init(&log->installed);
     list_init(&log->waiters);
     list_init(&log->delayed);
+    list_init(&log->early.held);
     list_init(&log->cached);
     list_init(&log->walks);
     list_init(&log->barriers);

@@ -127,10 +127,11 @@ enum status node_strong_accept(struct node *node, struct node_task *task, struct
 {
     struct slice old = node->object_a.value_count > 0 ? node->object_a.values[0].body : SLICE_NONE;
     struct slice body = node->object_b.value_count > 0 ? node->object_b.values[0].body : SLICE_NONE;
+    uint64_t version = crdt_order_version(&node->object_b);
     enum status status = node_write_object(node, task, bytes, &node->object_b, before);
 
     if (status == STATUS_OK && node_op_is_of_log(&task->op))
-        node_log_install(node, task, old, body);
+        node_log_install(node, task, old, body, version);
     return status;
 }
 

@@ -34,6 +34,8 @@ struct node_above {
                        const struct message_put_obj *put);
     /* Returns the version of this peer's tail of a log, for a request that it forwards, or 0. */
     uint64_t (*log_vouch)(struct node *node, struct slice ns, uint64_t sequencer);
+    /* Returns true if a log holds a task with an early reply. */
+    bool (*log_holds_reply)(struct node *node, struct node_task *task);
 
     /* --- from the store and from locks */
     /* Returns the entries of secondary indexes to commit with a row, or NULL. */

@@ -89,6 +89,9 @@ struct task_away {
     struct task_attempt abandoned;      /* the latest one that the entry peer no longer waits for */
     uint64_t needed_stamp;              /* for which a coordinator has found the limit too low */
     uint64_t tail_version, tail_layout; /* TASK_OP: from the entry peer's node_log_vouch */
+    /* An early reply counts once this version of the log's tail is chosen, in `tail_layout`. */
+    uint64_t early_version;
+    struct blob *early; /* TASK_CLIENT: that reply, as a struct message_op_reply and its object */
 };
 
 /* The value of a write that replicas check for a second sequencer (node_sequencer.c). */

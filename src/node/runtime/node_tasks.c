@@ -123,6 +123,7 @@ void node_task_free(struct node_task *task)
     blob_drop(&task->events.packed);
     buffer_close(&task->holders.ignored);
     if (node_task_runs(task)) {
+        blob_drop(&task->away.early);
         blob_drop(&task->coord.counted);
         blob_drop(&task->idempotency.done);
     }

@@ -136,7 +136,6 @@ TEST(test_a_body_is_written_once_and_freed_alone)
 
 TEST(test_a_body_from_before_a_restart_is_freed)
 {
-    char detail[HOST_DETAIL_SIZE];
     bool is_recovering;
 
     begin();

@@ -44,6 +44,11 @@ static const struct log_redo *redo_of(struct log_net log, unsigned rank)
     return &node_log_find(log.net->peers[log.owners[rank]].node, slice_text(LOCKS))->redo;
 }
 
+static uint64_t time_now(struct log_net log)
+{
+    return op_time_of(NET_WALL_MS + log.net->now / 1000);
+}
+
 static void set_history(struct log_net log, uint64_t ms)
 {
     struct op op = {.kind = OP_SPACE_PUT,
@@ -223,7 +228,7 @@ TEST(test_small_changes_of_a_bitmap_of_megabytes_share_a_row)
     for (unsigned i = 0; i < 20; i++) {
         command(log.net, 1, "SETRANGE k 0 version-%02u", i);
         net_run(log.net, 5);
-        past.at = i == 7 ? op_time_of(log.net->peers[0].node->wall_ms) : past.at;
+        past.at = i == 7 ? time_now(log) : past.at;
         net_run(log.net, 5);
     }
     assert_int_equal(counted(log.net, METRIC_LOG_CHECKPOINTS), checkpoints);
@@ -355,7 +360,7 @@ TEST(test_a_successor_reads_compressed_pages_and_runs)
     for (unsigned i = 0; i < 100; i++) {
         command(log.net, log.owners[0], "SET k %c%03000u", 'a' + i % 26, i);
         net_run(log.net, 2);
-        past.at = i == 27 ? op_time_of(log.net->peers[0].node->wall_ms) : past.at;
+        past.at = i == 27 ? time_now(log) : past.at;
         net_run(log.net, 2);
     }
     net_kill(log.net, log.owners[0]);
@@ -373,7 +378,7 @@ TEST(test_the_past_has_every_version_between_two_rows)
 
     for (unsigned i = 0; i < 20; i++) {
         net_run(log.net, 20);
-        times[i] = op_time_of(log.net->peers[0].node->wall_ms);
+        times[i] = time_now(log);
         net_run(log.net, 20);
         command(log.net, i % 3, i % 7 == 6 ? "DEL text" : "APPEND text %010u", i);
     }
@@ -404,7 +409,7 @@ TEST(test_the_past_is_found_behind_the_rows_of_an_earlier_history)
     set_history(log, 3600000);
     command(log.net, 0, "SET text wanted");
     net_run(log.net, 5);
-    get.at = op_time_of(log.net->peers[0].node->wall_ms);
+    get.at = time_now(log);
     net_run(log.net, 5);
     command(log.net, 0, "SET text later");
     assert_int_equal(net_do(log.net, 0, &get)->status, STATUS_OK);
@@ -441,7 +446,7 @@ TEST(test_a_rollback_sees_changes_after_a_listing_of_its_time)
 
     command(log.net, 0, "SET text good");
     net_run(log.net, 20);
-    list.at = rollback.at = op_time_of(log.net->peers[0].node->wall_ms);
+    list.at = rollback.at = time_now(log);
     net_run(log.net, 20);
     assert_int_equal(net_do(log.net, 0, &list)->status, STATUS_OK);
     command(log.net, 1, "SET text bad");

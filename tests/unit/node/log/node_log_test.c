@@ -12,6 +12,7 @@ TEST(test_many_keys_cost_one_round)
     for (unsigned peer = 0; peer < 5; peer++) {
         rounds = counted(log.net, METRIC_ROUNDS_AGREED);
         log_increment(log.net, peer, 40);
+        net_run(log.net, 2); /* an early reply arrives before the round has ended */
         assert_int_equal(counted(log.net, METRIC_ROUNDS_AGREED), rounds + 1);
     }
     assert_int_equal(counted(log.net, METRIC_LOG_TAKEOVERS), 1);
@@ -409,6 +410,71 @@ TEST(test_the_slowest_owner_gets_tails_later_unless_it_is_needed)
     began = log.net->now;
     log_increment(log.net, log.owners[0], 0);
     assert_in_range(log.net->now - began, 1, INSTANT_MS(5));
+    net_delete(log.net);
+}
+
+/* Returns a cluster whose owner with this rank gets early replies. */
+static struct log_net early_net(unsigned rank)
+{
+    struct log_net log = log_net(3);
+
+    for (unsigned i = 0; i < 3; i++)
+        log_increment(log.net, log.owners[rank], 0);
+    net_run(log.net, 500);
+    return log;
+}
+
+static instant increment_time(struct log_net log, unsigned rank)
+{
+    instant began = log.net->now;
+
+    log_increment(log.net, log.owners[rank], 0);
+    return log.net->now - began;
+}
+
+TEST(test_an_entry_peer_releases_a_reply_after_its_own_sync)
+{
+    for (unsigned rank = 1; rank < 3; rank++) {
+        struct log_net log = early_net(rank);
+        uint64_t early = counted(log.net, METRIC_LOG_EARLY_REPLIES);
+
+        assert_int_equal(increment_time(log, rank), INSTANT_MS(3)); /* two messages and a sync */
+        assert_int_equal(counted(log.net, METRIC_LOG_EARLY_REPLIES), early + 1);
+        net_delete(log.net);
+    }
+}
+
+TEST(test_an_early_reply_needs_a_second_disk)
+{
+    struct log_net log = early_net(1);
+    struct op op = log_increments(0);
+    uint32_t replies = log.net->peers[log.owners[1]].replies;
+
+    log.net->peers[log.owners[1]].is_held = log.net->peers[log.owners[2]].is_held = true;
+    (void)net_ask(log.net, log.owners[1], &op);
+    net_run(log.net, 300);
+    assert_int_equal(log.net->peers[log.owners[1]].replies, replies);
+    log.net->peers[log.owners[2]].is_held = false;
+    net_run(log.net, 100);
+    assert_int_equal(log.net->peers[log.owners[1]].replies, replies + 1);
+    assert_int_equal(log.net->peers[log.owners[1]].status, STATUS_OK);
+    assert_int_equal(script_number(log.net, log.owners[0], "k"), 4);
+    net_delete(log.net);
+}
+
+TEST(test_a_stalled_disk_of_the_entry_peer_delays_few_writes)
+{
+    struct log_net log = early_net(1);
+    unsigned delayed = 0;
+
+    log.net->peers[log.owners[1]].is_held = true;
+    for (unsigned i = 0; i < 100; i++) {
+        instant took = increment_time(log, 1);
+
+        assert_in_range(took, 1, INSTANT_MS(20));
+        delayed += took > INSTANT_MS(7);
+    }
+    assert_in_range(delayed, 1, 8);
     net_delete(log.net);
 }
 

@@ -327,6 +327,7 @@ static uint64_t rounds_of(struct log_net log, const char *end, uint8_t flags, co
     assert_int_equal(net_do(log.net, log.owners[1], &op)->status, STATUS_OK);
     if (reply)
         assert_string_equal(script_result(&log.net->reply), reply);
+    net_run(log.net, 2); /* an early reply arrives before the round has ended */
     return counted(log.net, METRIC_ROUNDS_AGREED) - before;
 }
 
