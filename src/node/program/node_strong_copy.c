@@ -187,8 +187,8 @@ enum status node_direct_apply(void *context, struct slice name, struct slice ste
     if (step->events.packed && (status == STATUS_OK || status == STATUS_NOT_MODIFIED))
         direct_note_events(direct, key, blob_slice(step->events.packed));
     blob_drop(&step->events.packed);
-    if (status != STATUS_COLD || direct->lacking_since == 0 ||
-        node_chunks_loaded(direct->round) > loaded)
+    /* A step that succeeds is no progress, because a composed command repeats its first ones. */
+    if (direct->lacking_since == 0 || node_chunks_loaded(direct->round) > loaded)
         direct->lacking_since = status == STATUS_COLD ? node->now : 0;
     if (status == STATUS_COLD) {
         direct->lacking = key;

@@ -1,4 +1,5 @@
 /* node_log_redo_test.c: changes are committed in the redo log, and get their rows later. */
+#include "chunk.h"
 #include "gc_net.h"
 #include "log_net.h"
 #include "redis_program.h"
@@ -528,6 +529,49 @@ TEST(test_a_paused_script_gets_the_rows_that_it_loads_without_free_memory)
     assert_string_equal(
         log_run(log, 0, "local n=1;for i=1,20 do n=redis.call('GET','a'..n)or 0 end;return n+0"),
         ":21\r\n");
+    net_delete(log.net);
+}
+
+static bool note_chunk(void *context, const struct store_row *row)
+{
+    struct slice ns, name;
+
+    if (node_row_split(row->key, &ns, &name) && chunk_name_of_row(name))
+        *(struct blob **)context = blob_keep(row->key);
+    return !*(struct blob **)context;
+}
+
+static void lose_chunks(struct net *net, unsigned peer)
+{
+    const struct store store = store_memory_ports(net->peers[peer].memory);
+    const struct store_range all = {
+        .family = STORE_OBJ, .rows_max = UINT32_MAX, .bytes_max = UINT32_MAX};
+
+    for (struct blob *key = NULL;
+         store.scan(store.context, &all, note_chunk, &key) != STATUS_IO && key; blob_drop(&key)) {
+        struct store_row row = {.family = STORE_OBJ, .is_delete = true, .key = blob_slice(key)};
+
+        assert_int_equal(store.apply(store.context, &row, 1), STATUS_OK);
+    }
+    node_cache_clear(net->peers[peer].node);
+}
+
+/* Each attempt of the copy repeats steps that succeed, before it lacks the same chunk again. */
+TEST(test_a_copy_that_lacks_a_chunk_releases_its_namespace)
+{
+    struct log_net log = leaderboard(false);
+    struct op op = log_program("for i = 1, 3e6 do end return redis.call('copy', 'k', 'copy')");
+    struct node *sequencer = log.net->peers[log.owners[1]].node;
+
+    net_kill(log.net, log.owners[0]);
+    assert_string_equal(command(log.net, log.owners[1], "EXISTS k copy"), ":1");
+    lose_chunks(log.net, log.owners[1]);
+    lose_chunks(log.net, log.owners[2]);
+    (void)net_ask(log.net, log.owners[1], &op);
+    net_run(log.net, 1000);
+    assert_non_null(node_log_find(sequencer, op.ns)->hold);
+    net_run(log.net, 1500);
+    assert_null(node_log_find(sequencer, op.ns)->hold);
     net_delete(log.net);
 }
 
