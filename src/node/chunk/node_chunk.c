@@ -237,12 +237,6 @@ struct chunk_store *node_chunks_store(struct node *node, struct node_task *round
 
 /* --- the chunks that a root lists */
 
-/* A hash set of chunk names. */
-struct chunk_names {
-    const uint8_t **slots; /* NULL while the names are being counted */
-    uint32_t count, mask;
-};
-
 static const uint8_t **names_slot(const struct chunk_names *names, const uint8_t *name)
 {
     uint64_t at = bytes_load_u64(name + 8); /* a timestamp, so they all differ */
@@ -264,16 +258,21 @@ static void names_add(void *context, const uint8_t *name)
         *names_slot(names, name) = name;
 }
 
-static struct chunk_names names_of(struct node *node, const struct crdt_object *object)
+struct chunk_names node_chunk_names(struct node *node, struct slice body)
 {
     struct chunk_names names = {.mask = 1};
 
-    node->value_type->list_chunks(node_value_body(node, object), names_add, &names);
+    node->value_type->list_chunks(body, names_add, &names);
     while (names.mask < 2 * names.count)
         names.mask = 2 * names.mask + 1;
     names.slots = effects_alloc(node->fx, (names.mask + 1) * sizeof *names.slots);
-    node->value_type->list_chunks(node_value_body(node, object), names_add, &names);
+    node->value_type->list_chunks(body, names_add, &names);
     return names;
+}
+
+bool node_chunk_is_listed(const struct chunk_names *names, const uint8_t *name)
+{
+    return *names_slot(names, name);
 }
 
 /* --- deleting */
@@ -405,9 +404,9 @@ static void chunks_checked(struct node *node, struct node_task *child,
 
     if ((outcome->status == STATUS_OK || outcome->status == STATUS_MISSING) &&
         crdt_object_decode(outcome->object, &object) == STATUS_OK) {
-        names = names_of(node, &object);
+        names = node_chunk_names(node, node_value_body(node, &object));
         for (size_t at = 0; at < child->op.kv.body.size; at += CHUNK_NAME_SIZE)
-            if (!*names_slot(&names, child->op.kv.body.data + at))
+            if (!node_chunk_is_listed(&names, child->op.kv.body.data + at))
                 deletions_add(node, child, child->op.kv.body.data + at);
     }
     node_task_end(node, child);
@@ -661,7 +660,7 @@ static void change_note_replaced(void *context, const uint8_t *name)
 {
     const struct chunk_change *change = context;
 
-    if (!*names_slot(&change->now, name))
+    if (!node_chunk_is_listed(&change->now, name))
         (void)chunks_add(chunks_of(change->round), name, CHUNK_REPLACED);
 }
 
@@ -673,9 +672,10 @@ void node_chunks_compare(struct node *node, struct node_task *round,
 
     if (!chunks && !node_value_has_chunks(node, before))
         return;
-    change.now = names_of(node, now);
+    change.now = node_chunk_names(node, node_value_body(node, now));
     for (uint32_t i = 0; chunks && i < chunks->count; i++)
-        if (chunks->all[i].state == CHUNK_NEW && !*names_slot(&change.now, chunks->all[i].name))
+        if (chunks->all[i].state == CHUNK_NEW &&
+            !node_chunk_is_listed(&change.now, chunks->all[i].name))
             chunks->all[i].state = CHUNK_LOADED; /* a later change in the batch has replaced it */
     node->value_type->list_chunks(node_value_body(node, before), change_note_replaced, &change);
 }

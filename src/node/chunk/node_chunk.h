@@ -79,6 +79,13 @@ struct blob *node_chunk_get(struct node *node, uint64_t hash_prefix, struct slic
                             struct slice key, const uint8_t *name);
 /* Starts to read a chunk, so that node_chunk_get will find it. */
 void node_chunk_prefetch(struct node *node, struct slice ns, struct slice key, const uint8_t *name);
+/* The chunks that a root lists, as a hash set that lasts for this step. */
+struct chunk_names {
+    const uint8_t **slots; /* NULL while the names are being counted */
+    uint32_t count, mask;
+};
+struct chunk_names node_chunk_names(struct node *node, struct slice body);
+bool node_chunk_is_listed(const struct chunk_names *names, const uint8_t *name);
 /* Deletes those chunks named in suspects->kv.body that the root suspects->key does not list. */
 void node_chunks_check(struct node *node, const struct op *suspects, uint64_t hash_prefix);
 void node_chunks_close(struct node *node);

@@ -76,8 +76,9 @@ void node_orphans_seen(struct node *node, struct slice row_key, const struct crd
 
 /* The root of one collection, decoded when its first chunk is met. */
 struct orphan_root {
-    const uint8_t *of; /* the record that `body` is from */
-    struct slice body; /* empty if the value has another type */
+    const uint8_t *of;        /* the record that `body` is from */
+    struct slice body;        /* empty if the value has another type */
+    struct chunk_names names; /* without slots until they are needed */
 };
 
 static struct slice orphan_root_body(const struct node *node, const struct orphan_scan *scan,
@@ -93,18 +94,14 @@ static struct slice orphan_root_body(const struct node *node, const struct orpha
     return root->body;
 }
 
-static void orphan_match(void *context, const uint8_t *name)
+static bool orphan_is_referenced(struct node *node, const struct orphan_scan *scan,
+                                 struct orphan_root *root, const uint8_t *name)
 {
-    const uint8_t **wanted = context;
+    struct slice body = orphan_root_body(node, scan, root);
 
-    if (*wanted && memcmp(*wanted, name, CHUNK_NAME_SIZE) == 0)
-        *wanted = NULL;
-}
-
-static bool orphan_is_referenced(const struct node *node, struct slice body, const uint8_t *name)
-{
-    node->value_type->list_chunks(body, orphan_match, &name);
-    return !name;
+    if (!root->names.slots)
+        root->names = node_chunk_names(node, body);
+    return node_chunk_is_listed(&root->names, name);
 }
 
 static void orphan_check(struct node *node, struct orphan_scan *scan)
@@ -147,6 +144,8 @@ static void orphan_keep(const struct node *node, const struct orphan_scan *scan,
 {
     struct blob *next = NULL;
 
+    if (*kept && scan->root_key.data == (*kept)->data + 2) /* this page had no other root */
+        return;
     if (node->value_type->has_chunks(orphan_root_body(node, scan, root)) &&
         (next = blob_new(2 + scan->root_key.size + scan->root.size))) {
         struct writer out = writer_over(next->data, next->size);
@@ -177,7 +176,7 @@ void node_orphans_scan(struct node *node, const struct store_row *rows, uint32_t
             size_t key_size = (size_t)(chunk.key.data + chunk.key.size - rows[i].key.data);
 
             if (!slice_equal(scan.root_key, slice_of(rows[i].key.data, key_size)) ||
-                !orphan_is_referenced(node, orphan_root_body(node, &scan, &root), chunk.name))
+                !orphan_is_referenced(node, &scan, &root, chunk.name))
                 orphan_suspect(node, &scan, &rows[i], &chunk);
         } else if (chunk.key.size > 0 &&
                    chunk.key.data + chunk.key.size == rows[i].key.data + rows[i].key.size) {
