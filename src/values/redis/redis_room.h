@@ -117,9 +117,10 @@ struct redis_extent {
 };
 /* Consecutive entries of a sequence. */
 struct redis_block {
-    /* A search reads only the first four fields, so that it needs one cache line of each block. */
-    const uint8_t *data; /* NULL: its chunk has not been read yet */
+    /* A search mostly reads only the first two fields, which is one cache miss for each block. */
+    uint64_t key_start[2]; /* the first 16 bytes of its first key, as numbers; 0: not known */
     struct redis_block *child[2];
+    const uint8_t *data; /* NULL: its chunk has not been read yet */
     uint32_t size, count;
     struct redis_block *parent;
     struct redis_extent left; /* of the subtree child[0] */

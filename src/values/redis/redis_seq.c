@@ -12,6 +12,7 @@
  *
  *   [a b c d e f]   insert x, remove e    [a b] x [c d] [f]      [ ]: in the chunk
  */
+#include "bytes.h"
 #include "ensure.h"
 #include "redis_room.h"
 
@@ -305,21 +306,45 @@ static bool seq_compare_first(const struct redis_seq *seq, struct redis_block *b
     return true;
 }
 
+/* Sets two numbers that have the order of the first bytes of a key. */
+static void key_start_of(struct slice key, uint64_t start[2])
+{
+    uint8_t bytes[2 * sizeof *start] = {};
+
+    if (key.size > 0)
+        memcpy(bytes, key.data, instant_min(key.size, sizeof bytes));
+    start[0] = bytes_load_u64(bytes);
+    start[1] = bytes_load_u64(bytes + sizeof *start);
+}
+
+/* Compares a block's first key with the start of another. 0: that does not decide. */
+static int seq_compare_start(struct redis_block *block, const uint64_t other[2])
+{
+    const uint64_t *start = block->key_start;
+    struct slice key, item;
+
+    if ((start[0] | start[1]) == 0) {
+        if (!block->data || !entry_read(block->data, block->data + block->size, &key, &item))
+            return 0;
+        key_start_of(key, block->key_start);
+    }
+    return start[0] != other[0] ? (start[0] > other[0]) - (start[0] < other[0])
+                                : (start[1] > other[1]) - (start[1] < other[1]);
+}
+
 bool redis_seq_find(const struct redis_seq *seq, struct slice key, struct redis_at *at)
 {
     struct redis_block *found = seq->tree->first; /* the last one whose first key is not larger */
     uint32_t low = 0, high;
+    uint64_t start[2];
     int order;
 
+    key_start_of(key, start);
     for (struct redis_block *block = seq->tree->root; block; block = block->child[order <= 0]) {
-        /* These cache misses overlap with that of the block's first key. */
         __builtin_prefetch(block->child[0]);
         __builtin_prefetch(block->child[1]);
-        if (block == seq->tree->first) {
-            order = -1;
-        } else if (block->data) {
-            order = seq_compare(block, 0, key);
-        } else if (!seq_compare_first(seq, block, key, &order)) {
+        order = block == seq->tree->first ? -1 : seq_compare_start(block, start);
+        if (order == 0 && !seq_compare_first(seq, block, key, &order)) {
             *at = (struct redis_at){.block = block};
             return false;
         }

@@ -88,6 +88,7 @@ void redis_tree_resize(struct redis_tree *tree, struct redis_block *block, uint3
 
     block->count = count;
     block->size = size;
+    block->key_start[0] = block->key_start[1] = 0;
     tree->all.count += more.count;
     tree->all.size += more.size;
     tree->encoded_size += block->page ? 0 : more.size;
