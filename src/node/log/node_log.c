@@ -50,6 +50,7 @@ enum status node_log_admit(struct node *node, struct node_log *log, struct node_
         list_push_back(&log->waiters, &task->in_load);
         return STATUS_COLD;
     }
+    log->requested_at = node->now;
     if (log_is_ready(node, log))
         return STATUS_OK;
     /* A request that was rolled back to wait for a key has already had its turn in this queue. */

@@ -13,7 +13,7 @@
 #define DIRTY_MAX 16384u    /* keys; a barrier waits for them all */
 #define ROWS_PER_ENTRY 256u /* more than it has changed keys */
 #define ROWS_PER_BARRIER 1024u
-#define ROWS_PER_PAUSE 64u      /* between the requests of a busy namespace */
+#define ROWS_PER_PAUSE 16u      /* between the requests of a busy namespace */
 #define ROWS_ALONG 4u           /* with those requests, and one more for so many changed keys */
 #define CHEAP_SIZE 1024u        /* bytes by which a cheap row may exceed twice its changes */
 #define IDLE_US INSTANT_MS(200) /* without any change, after which cheap rows are written */
@@ -21,7 +21,7 @@
 #define UNCHANGED_US INSTANT_S(5) /* after which any row is written */
 #define AGE_US INSTANT_S(600)
 #define SCAN_US INSTANT_S(1)
-#define RETRY_US INSTANT_MS(20)
+#define RETRY_US INSTANT_MS(5)
 #define REDO_SLACK 64u /* pages by which checkpoints may lag behind the redo log's limits */
 
 /* --- one key */
@@ -188,14 +188,14 @@ static bool checkpoint_is_behind(const struct log_redo *redo, const struct log_r
 }
 
 /* Returns how many keys the open entry may take. Every replica installs them before the next
- * commit, so while clients write, each of their entries takes only a few. */
+ * commit, so while there are requests, each entry takes only a few. */
 static uint32_t checkpoint_share(const struct node *node, const struct node_log *log, bool hurries)
 {
     const struct log_redo *redo = &log->redo;
 
     if (!list_is_empty(&log->barriers) || redo->backlog > 0)
         return redo->unlogged_count + ROWS_PER_BARRIER;
-    if (hurries)
+    if (hurries || node->now >= log->requested_at + IDLE_US)
         return redo->unlogged_count + ROWS_PER_ENTRY;
     if (!list_is_empty(&log->queue))
         return redo->unlogged_count / ROWS_ALONG + ROWS_ALONG;
@@ -210,7 +210,7 @@ static bool checkpoint_keys(struct node *node, struct node_log *log, bool scans,
                      : !list_is_empty(&log->barriers) ? log->barrier_page
                                                       : redo->excess_page;
     size_t freed = 0, excess = list_is_empty(&log->cached) ? node_log_memory_excess(node) : 0;
-    uint32_t left = checkpoint_share(node, log, is_idle || until == UINT64_MAX || excess > 0);
+    uint32_t left = checkpoint_share(node, log, until == UINT64_MAX || excess > 0);
     bool has_capacity = true;
 
     for (struct list *link = redo->dirty.next, *next; link != &redo->dirty; link = next) {

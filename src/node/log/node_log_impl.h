@@ -220,7 +220,7 @@ struct node_log {
     /* node_log_checkpoint.c */
     struct list barriers;  /* that wait; coord.next has the time and the `barrier_page` of each */
     uint64_t barrier_page; /* the changes of those are in the pages before this */
-    instant changed_at, scan_at, checkpoint_at;
+    instant requested_at, changed_at, scan_at, checkpoint_at;
     instant chunks_missed_at; /* when a checkpoint last had to wait for chunks */
     bool is_idle_scanned;
     /* node_log_names.c */
