@@ -156,3 +156,29 @@ TEST(test_a_paused_peer_does_not_move_the_horizon_by_an_old_retention)
     assert_string_equal(net->reply.bodies[0], "old");
     net_delete(net);
 }
+
+TEST(test_a_peer_that_returns_does_not_complete_a_policy_again)
+{
+    struct net *net = net_formed(3, 3);
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text("eventual"),
+                    .timeout_ms = 10000,
+                    .space = {.history_ms = HISTORY_FOREVER_MS, .has_history = true}};
+    const struct history_policy *policy;
+    uint64_t moment;
+
+    net->peers[1].sleeps_until = net->now + INSTANT_MS(1500);
+    (void)net_ask(net, 2, &op);
+    net_run(net, 1200);
+    assert_non_null(policy = node_policy(net->peers[2].node, op.ns));
+    assert_true(policy->ack_count == 2 && !node_policy_is_complete(policy));
+    net->peers[2].sleeps_until = net->now + INSTANT_S(20);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    history_put(net, "eventual", "k", "old");
+    moment = history_moment(net);
+    history_put(net, "eventual", "k", "new");
+    net_run(net, 30000);
+    assert_int_equal(history_do(net, OP_GET, "eventual", "k", moment)->status, STATUS_OK);
+    assert_string_equal(net->reply.bodies[0], "old");
+    net_delete(net);
+}
