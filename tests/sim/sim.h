@@ -166,6 +166,7 @@ struct sim_node {
     link_id inbound;
     uint64_t streamed[2]; /* bytes received over links, from its own zone and from others */
     bool is_removed;
+    bool is_leaving;          /* it was asked to leave, and may still do so */
     uint64_t leave_boot;      /* the boot in which a guest that had joined was asked to leave */
     bool is_stopped;          /* in good order: it is started again */
     struct store_memory *old; /* gc: an earlier state of the disk */

@@ -90,7 +90,8 @@ bool sim_fault_heal_clocks(struct sim *sim)
         for (uint32_t j = 0; j < sim->node_count; j++) {
             int64_t ahead_ms = sim->nodes[j].wall_offset_ms - sim->nodes[i].wall_offset_ms;
 
-            agreeing += !sim->nodes[j].is_removed && ahead_ms >= 0 && ahead_ms < 4500;
+            agreeing += !sim->nodes[j].is_removed && !sim->nodes[j].is_leaving && ahead_ms >= 0 &&
+                        ahead_ms < 4500;
         }
         if (2 * agreeing > sim->node_count)
             return false;

@@ -56,6 +56,7 @@ void sim_leave(struct sim *sim, struct sim_node *peer)
 {
     struct event leave = {.kind = EVENT_REQUEST};
 
+    peer->is_leaving = true;
     leave.request.ticket = ++sim->tickets;
     leave.request.op.kind = OP_LEAVE;
     sim_step(sim, peer, &leave);

@@ -335,6 +335,7 @@ void sim_step(struct sim *sim, struct sim_node *peer, struct event *event)
         sim_stopped(sim, peer);
     } else if (is_stopping) {
         peer->is_removed = true;
+        peer->is_leaving = false;
         sim_crash(sim, peer, false);
     } else if (is_reopening) {
         peer_reopen(sim, peer);

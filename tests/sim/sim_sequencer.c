@@ -21,7 +21,8 @@ static void sequencer_draw(uint64_t seed, struct sim_plan *plan)
     plan->gc_ms = (uint32_t)prng_between(&rng, 20, 200);
     plan->sync_ms = prng_chance(&rng, 1, 2) ? (uint32_t)prng_between(&rng, 100, 1000) : 0;
     plan->weighs = plan->elastic && prng_chance(&rng, 1, 2) ? 2 : 0;
-    plan->has_group_commit = prng_chance(&rng, 1, 2);
+    /* Real peers always share syncs. Without that, the copies alone saturate a slow disk. */
+    plan->has_group_commit = prng_chance(&rng, 1, 2) || plan->disk_us > 6000;
     plan->has_full_disks = prng_chance(&rng, 1, 5) || seed % 8 == 4; /* sequencer_stall_tails */
     plan->has_placement_moves = seed % 4 == 3;
     plan->keeps_disks = seed % 4 == 1; /* a forgotten peer counts as the one lost disk */
