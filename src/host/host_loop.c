@@ -28,6 +28,8 @@
 #define LONG_US INSTANT_S(1)        /* a request that has run so long may not finish in that time */
 #define ROUNDS_MAX 16u              /* of events that effects cause at once, in one turn */
 #define START_SECONDS 2.            /* until what only a start needs has run */
+#define POLLED_US INSTANT_MS(10) /* after a poll; later, unread messages could look like silence   \
+                                  */
 #define TIMER_SKIPS_MAX 8u /* turns in a row the node's timer waits while datagrams flood in */
 
 void host_refresh(struct host *host)
@@ -93,7 +95,7 @@ static void host_on_check(struct ev_loop *loop, ev_check *watcher, int events)
     (void)loop;
     (void)events;
     host_refresh(host);
-    host->may_run_timer = true;
+    host->timer_until = host->now + POLLED_US;
     edge_set_wall_us(host->edge, node_wall(host->node, host->wall_ms) * 1000 + host->wall_us);
     edge_set_wall_status(host->edge, node_wall_status(host->node, host->now, host->wall_ms),
                          host->wall_ms);
@@ -123,7 +125,7 @@ static void host_on_timer(struct ev_loop *loop, ev_timer *watcher, int events)
     if (host_udp_is_behind(host->udp) && host->timer_skips++ < TIMER_SKIPS_MAX)
         return;
     host->timer_skips = 0;
-    host->may_run_timer = false;
+    host->timer_until = 0;
     if (instant_is_due(node_deadline(host->node), host->now))
         host_step(host, &event);
 }
@@ -246,7 +248,7 @@ static void host_on_prepare(struct ev_loop *loop, ev_prepare *watcher, int event
     host->is_restless = false;
     host_settle(host);
     /* Requests set the timer to start their batch or round. That needs no further poll. */
-    if (host->may_run_timer && instant_is_due(node_deadline(host->node), host->now) &&
+    if (host->now < host->timer_until && instant_is_due(node_deadline(host->node), host->now) &&
         !host_udp_is_behind(host->udp)) {
         host_step(host, &(struct event){.kind = EVENT_TIMER});
         host_settle(host);

@@ -113,7 +113,7 @@ struct host {
     uint32_t performed;       /* effects performed already */
     bool is_sending;          /* peers are sent bytes that lie in there when the turn ends */
     unsigned timer_skips;     /* turns the node's timer has waited for datagrams */
-    bool may_run_timer;       /* it has not run since the last poll */
+    instant timer_until;      /* before this, it may run without another poll */
     bool is_restless;         /* work is left: the next turn must not wait */
     bool is_stopping;         /* it was told to stop, and finishes the requests in progress */
     bool is_closing;          /* it accepts no more clients, and disconnects the others */

@@ -406,7 +406,8 @@ static void log_adopt(struct node *node, struct node_log *log, struct list *depo
 static bool log_is_behind(const struct node *node, const struct node_log *log,
                           const struct log_entry *entry)
 {
-    if (log->queued_size > LOG_ENTRY_SIZE || node_log_is_busy(log))
+    if (log->queued_size > LOG_ENTRY_SIZE || node_log_is_busy(log) ||
+        node->state.logs->stall_us > 0)
         return true;
     return entry && !list_is_empty(&entry->waiters) &&
            node->now >=
@@ -504,6 +505,7 @@ static instant log_deadline(const struct node_log *log)
 
 static void node_logs_expire(struct node *node)
 {
+    node_logs_note_stall(node);
     node->state.logs->due = INSTANT_NEVER;
     list_each (struct node_log, log, &node->state.logs->all, in_logs) {
         bool continues = node_log_continue(node, log);

@@ -12,6 +12,9 @@
 #define SLOW_ROUND_US INSTANT_S(1) /* after which another owner may do better */
 #define OVERLOAD_US INSTANT_S(1)
 #define EXCUSED_US_MAX INSTANT_S(3)
+#define STALL_US INSTANT_MS(75) /* of the timer; above EXCUSED_US_MAX, the process was paused */
+#define STALL_KEPT_US INSTANT_S(30)
+#define STALLS_EXCUSED 4u /* times the longest recent one */
 #define EVICTION_POLL_US INSTANT_MS(20)
 #define EVICTION_WAIT_US INSTANT_S(20) /* then a request runs anyway */
 #define EVICTION_LEFT_US INSTANT_S(1)  /* the same, before its deadline */
@@ -63,6 +66,19 @@ void node_log_unhold(struct node *node, struct node_log *log, struct list *waite
     hold_resume(node, log);
 }
 
+void node_logs_note_stall(struct node *node)
+{
+    struct node_logs *logs = node->state.logs;
+    uint64_t late_us = logs->due != 0 && node->now > logs->due ? node->now - logs->due : 0;
+
+    if (node->now >= logs->stalled_until)
+        logs->stall_us = 0;
+    if (late_us > STALL_US && late_us < EXCUSED_US_MAX && 2 * late_us > logs->stall_us) {
+        logs->stall_us = late_us;
+        logs->stalled_until = node->now + STALL_KEPT_US;
+    }
+}
+
 /* A notice is a reply to no request. */
 static void hold_notify(struct node *node, const struct message *notice)
 {
@@ -77,13 +93,13 @@ static void hold_notify(struct node *node, const struct message *notice)
 void node_log_keep_alive(struct node *node, struct node_log *log)
 {
     const struct log_hold *hold = log->hold;
-    uint64_t excused_us =
-        hold ? instant_min((hold->size + INPUT_COPIES * hold->input_size) / BYTES_PER_US,
-                           EXCUSED_US_MAX)
-             : OVERLOAD_US;
+    uint64_t stall_us = node->state.logs->stall_us;
+    uint64_t needed_us =
+        hold ? (hold->size + INPUT_COPIES * hold->input_size) / BYTES_PER_US : OVERLOAD_US;
+    uint64_t excused_us = instant_min(needed_us + STALLS_EXCUSED * stall_us, EXCUSED_US_MAX);
     struct message notice = {.kind = MESSAGE_OP_REPLY,
                              .op_reply = {.object = log->ns, .revision = excused_us}};
-    bool has_just_begun = node->now >= log->alive_at + INSTANT_S(1);
+    bool has_just_begun = stall_us == 0 && node->now >= log->alive_at + INSTANT_S(1);
 
     if (node->now < log->alive_at && node->now + excused_us < log->excused_until + 2 * ALIVE_US)
         return;

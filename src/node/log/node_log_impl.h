@@ -263,11 +263,13 @@ struct node_log {
 struct node_logs {
     struct map by_name;
     struct list all;
-    struct list installs; /* struct log_install, the oldest first */
-    size_t memory;        /* bytes that the rows of all logs are charged */
-    size_t held_size;     /* bytes of all paused requests */
-    instant notified_at;  /* when the last notice went to the other peers */
-    instant due;          /* of the timer; 0: it was never set */
+    struct list installs;  /* struct log_install, the oldest first */
+    size_t memory;         /* bytes that the rows of all logs are charged */
+    size_t held_size;      /* bytes of all paused requests */
+    instant notified_at;   /* when the last notice went to the other peers */
+    instant due;           /* of the timer; 0: it was never set */
+    uint64_t stall_us;     /* by which the timer has recently been late, at most */
+    instant stalled_until; /* for so long that counts */
     struct ZSTD_CCtx_s *packer;
 };
 
@@ -358,6 +360,8 @@ bool node_log_continue(struct node *node, struct node_log *log);
 /* Shows the other peers that this one is alive while a round waits for slow disks. Returns when to
  * call it again. */
 instant node_log_break_silence(struct node *node, const struct node_log *log);
+/* Measures how late the timer is. After a stall of its loop, a sequencer announces further ones. */
+void node_logs_note_stall(struct node *node);
 /* Ends a paused request without a commit, and moves its task to `waiters`. */
 void node_log_unhold(struct node *node, struct node_log *log, struct list *waiters);
 

@@ -64,7 +64,7 @@ struct node_log *node_log_of(struct node *node, struct slice ns)
 void node_logs_wake(struct node *node, instant when)
 {
     if (when < node->state.logs->due || node->state.logs->due == 0) {
-        node->state.logs->due = when;
+        node->state.logs->due = when > node->now ? when : node->now;
         node_wake(node, SUBSYSTEM_LOGS, when);
     }
 }

@@ -589,6 +589,24 @@ TEST(test_a_sequencer_whose_writes_are_late_sends_notices)
     assert_true(is_excused_after(850));
 }
 
+/* A checkpoint of a large key blocks the loop, and for longer each time as the key grows. */
+TEST(test_growing_stalls_of_a_sequencer_cause_no_takeover)
+{
+    struct log_net log = log_net(3);
+    struct op op = log_increments(1);
+
+    log_increment(log.net, log.owners[1], 1);
+    net_run(log.net, 2000);
+    for (unsigned ms = 150; ms <= 1200; ms *= 2) {
+        log_increment(log.net, log.owners[1], 1);
+        log.net->peers[log.owners[0]].sleeps_until = log.net->now + INSTANT_MS(ms);
+        assert_int_equal(net_do(log.net, log.owners[1], &op)->status, STATUS_OK);
+        assert_int_equal(net_metric(log.net, log.owners[1], METRIC_LOG_TAKEOVERS), 0);
+        assert_int_equal(net_metric(log.net, log.owners[2], METRIC_LOG_TAKEOVERS), 0);
+    }
+    net_delete(log.net);
+}
+
 TEST(test_slow_disks_cause_no_takeover)
 {
     struct log_net log = log_net(3);
