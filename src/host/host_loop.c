@@ -28,8 +28,7 @@
 #define LONG_US INSTANT_S(1)        /* a request that has run so long may not finish in that time */
 #define ROUNDS_MAX 16u              /* of events that effects cause at once, in one turn */
 #define START_SECONDS 2.            /* until what only a start needs has run */
-#define POLLED_US INSTANT_MS(10) /* after a poll; later, unread messages could look like silence   \
-                                  */
+#define POLLED_US INSTANT_MS(10)    /* after a poll; later, unread messages look like silence */
 #define TIMER_SKIPS_MAX 8u /* turns in a row the node's timer waits while datagrams flood in */
 
 void host_refresh(struct host *host)
