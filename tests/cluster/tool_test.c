@@ -689,4 +689,7 @@ TEST_WITH(test_redis_copy_stops_if_the_target_needs_a_token, find_servers, NULL)
     assert_null(strstr(said, "could not be copied"));
 }
 
-TEST_CLUSTER(3, NULL);
+/* With five peers, `namespaces convert` takes a round trip for each partition. */
+static const char *const FEW_PARTITIONS[] = {"--set", "cluster.partitions=1024", NULL};
+
+TEST_CLUSTER(3, FEW_PARTITIONS);
