@@ -401,7 +401,7 @@ bool node_policy_confirm(struct node *node, struct slice name)
 
     if (!policy || policy->keep_ms == 0)
         return true;
-    /* While this peer was away, another may have completed the policy with an earlier horizon. */
+    /* During a pause or partition, another peer may have completed it with an earlier horizon. */
     if (policy->asked_at < node->woke || policy->asked_at < node->majority_since)
         policy->ack_count = 0;
     if (node_replicated_is_saved(node, SUBSYSTEM_POLICIES))
