@@ -8,6 +8,7 @@ import json
 import os
 import random
 import re
+import shutil
 import signal
 import socket
 import subprocess
@@ -130,6 +131,10 @@ class Bank:
         self.stack.callback(peer.stack.close)
         peer.start()
         self.peers.append(peer)
+
+    def total(self):
+        reply = self.peers[0].redis(["MULTI"], ["MGET", *ACCOUNTS], ["HVALS", "ledger"], ["EXEC"])
+        return sum(map(int, reply[0] + reply[1]))
 
     def http(self, source, target, amount):
         """Retries with one idempotency key, so `requests` counts these keys."""
@@ -256,6 +261,8 @@ def main():
             if wrong:
                 failed += 1
                 print(f"FAIL backup {number + 1} ({fault.__name__}): {wrong}", flush=True)
+                print(f"the cluster's own total is {bank.total()}; the backups are kept in",
+                      shutil.copytree(series, tempfile.mkdtemp(), dirs_exist_ok=True))
     print(f"{BACKUPS - failed} backups are right, {failed} are wrong; transfers: {bank.done}")
     raise SystemExit(failed > 0)
 

@@ -18,9 +18,8 @@ static void history_expired(struct node *node, uint32_t partition)
  * must also be on disk, or a restart would let it serve reads that need the dropped versions. */
 static bool history_is_current(const struct node *node)
 {
-    instant since = node->woke > node->majority_since ? node->woke : node->majority_since;
-
-    return node->history.count > 0 && !node->is_cut && node->now >= since + POLICIES_US &&
+    return node->history.count > 0 && !node->is_cut &&
+           node->now >= node_in_touch_since(node) + POLICIES_US &&
            node_replicated_is_saved(node, SUBSYSTEM_POLICIES);
 }
 

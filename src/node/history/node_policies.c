@@ -3,9 +3,9 @@
  *   policy   length u8 | name | stamp | keep_ms | bytes_max | stopped | confirmed | horizon
  *            | lost | held | released | n x (time | bytes) | [read] (u64 each) | [lock_epoch u32]
  *
- * Policies merge in any order. A peer sends each policy over every new link, and passes it on when
- * it is turned on. So a peer that receives a write from a peer that retains versions does so
- * too.
+ * Policies merge in any order. A peer sends each policy over every new link, and over all its links
+ * when it is turned on. So a peer that receives a message from a peer that dates and retains
+ * versions does so too.
  *
  * A policy that was turned on is incomplete until a quorum of every partition has stored it. Its
  * horizon is then set to the present, and is reported once the quorums have stored that too, so
@@ -97,13 +97,13 @@ static bool policy_decode(struct slice bytes, struct history_policy *policy)
     return !in.is_bad && policy->stamp <= CRDT_STAMP_MAX && policy->read <= CRDT_STAMP_MAX / 2;
 }
 
-/* If `asks`, each peer replies once the policy is durable there. */
-static void policy_send_all(struct node *node, const struct history_policy *policy, bool asks)
+/* Each peer replies once the policy is durable there. */
+static void policy_ask_all(struct node *node, const struct history_policy *policy)
 {
     struct message message = node_replicated_message(node, SUBSYSTEM_POLICIES, policy);
 
     node_each_peer (node, TO_REACHABLE, id8)
-        (void)node_send(node, id8, &(struct frame){.request = asks}, &message);
+        (void)node_send(node, id8, &(struct frame){.request = 1}, &message);
 }
 
 /* --- merging */
@@ -238,7 +238,7 @@ static void policy_publish(struct node *node, struct history_policy *policy,
     (void)policy_join(node, policy, change);
     policy->has_new_mark = policy->has_new_read = false;
     (void)node_replicated_changed(node, SUBSYSTEM_POLICIES, policy, 0);
-    policy_send_all(node, policy, false);
+    node_replicated_announce(node, SUBSYSTEM_POLICIES, policy);
 }
 
 static bool policy_is_forgotten(const struct node *node, const struct history_policy *policy)
@@ -289,7 +289,7 @@ static void policy_receive(struct node *node, uint64_t peer, const struct frame 
     if (policy_join(node, policy, &theirs))
         (void)node_replicated_changed(node, SUBSYSTEM_POLICIES, policy, 0);
     if (peer != 0 && (was_on != (policy->keep_ms > 0) || is_new_loss || is_new_epoch))
-        policy_send_all(node, policy, false);
+        node_replicated_announce(node, SUBSYSTEM_POLICIES, policy);
     if (frame->request != 0 && !(frame->flags & FRAME_REPLY) &&
         node_replicated_is_saved(node, SUBSYSTEM_POLICIES)) {
         struct message stored = node_replicated_message(node, SUBSYSTEM_POLICIES, policy);
@@ -402,7 +402,7 @@ bool node_policy_confirm(struct node *node, struct slice name)
     if (!policy || policy->keep_ms == 0)
         return true;
     /* During a pause or partition, another peer may have completed it with an earlier horizon. */
-    if (policy->asked_at < node->woke || policy->asked_at < node->majority_since)
+    if (policy->asked_at < node_in_touch_since(node))
         policy->ack_count = 0;
     if (node_replicated_is_saved(node, SUBSYSTEM_POLICIES))
         policy_note_ack(policy, node->self);
@@ -421,7 +421,7 @@ bool node_policy_confirm(struct node *node, struct slice name)
     }
     if (node->now >= policy->asked_at + ASK_US) {
         policy->asked_at = node->now;
-        policy_send_all(node, policy, true);
+        policy_ask_all(node, policy);
     }
     return false;
 }
@@ -504,9 +504,7 @@ void node_snapshot_begin(struct node *node, struct node_task *task)
  * started, resumed or rejoined. It would move a horizon by an old period of retention. */
 static bool policy_may_be_stale(const struct node *node)
 {
-    instant since = node->woke > node->majority_since ? node->woke : node->majority_since;
-
-    return node->is_cut || node->now < since + CATCH_UP_US;
+    return node->is_cut || node->now < node_in_touch_since(node) + CATCH_UP_US;
 }
 
 /* Returns the time of the last mark that has to go for the rest to be within the limit, or 0.

@@ -268,7 +268,7 @@ struct node_logs {
     size_t held_size;      /* bytes of all paused requests */
     instant notified_at;   /* when the last notice went to the other peers */
     instant due;           /* of the timer; 0: it was never set */
-    uint64_t stall_us;     /* by which the timer has recently been late, at most */
+    uint64_t stall_us;     /* a recent large delay of the timer */
     instant stalled_until; /* for so long that counts */
     struct ZSTD_CCtx_s *packer;
 };

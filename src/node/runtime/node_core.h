@@ -364,6 +364,8 @@ void node_peer_note_draining(struct node *node, uint64_t id8, bool is_draining);
 bool node_peer_is_draining(struct node *node, uint64_t id8);
 /* Tells whether this peer and those that count are more than half of the placement list. */
 bool node_has_majority(struct node *node, bool (*counts)(struct node *node, uint64_t id8));
+/* Returns when this peer last resumed after a stall, or regained contact with a majority. */
+instant node_in_touch_since(const struct node *node);
 /* Tells whether nothing may pass between us and a peer: by a test, or since it was expelled. */
 bool node_is_blocked(const struct node *node, uint64_t id8);
 /* Records that a peer at this address has another PEER_PROTOCOL, or has completed a handshake. */

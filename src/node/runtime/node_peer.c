@@ -111,6 +111,11 @@ bool node_has_majority(struct node *node, bool (*counts)(struct node *node, uint
     return 2 * counted > listed;
 }
 
+instant node_in_touch_since(const struct node *node)
+{
+    return node->woke > node->majority_since ? node->woke : node->majority_since;
+}
+
 bool node_owner_is_up(struct node *node, const struct place_record *record)
 {
     uint64_t id8 = id_prefix(&record->id);

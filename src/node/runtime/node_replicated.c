@@ -201,6 +201,27 @@ void node_replicated_send_all(struct node *node, enum subsystem list, uint64_t p
         node_replicated_send(node, list, peer, entry);
 }
 
+static void replicated_send_over(struct node *node, struct node_link *link, enum subsystem list,
+                                 const void *entry)
+{
+    struct message message = node_replicated_message(node, list, entry);
+
+    (void)node_send_link(node, link, &(struct frame){}, &message);
+}
+
+/* A peer that is considered dead may have a link too, and large messages have one of their own. */
+void node_replicated_announce(struct node *node, enum subsystem list, const void *entry)
+{
+    node_each_peer (node, TO_REACHABLE, id8)
+        (void)node_link_for(node, id8);
+    list_each (struct node_peer, peer, &node->peer_list, in_peers) {
+        if (peer->link)
+            replicated_send_over(node, peer->link, list, entry);
+        if (peer->bulk_out)
+            replicated_send_over(node, peer->bulk_out, list, entry);
+    }
+}
+
 void node_replicated_receive(struct node *node, uint64_t peer, const struct frame *frame,
                              const struct message_entry *entry)
 {
@@ -279,9 +300,14 @@ void node_replicated_compare(struct node *node, uint64_t peer, struct slice hash
 
 static void replicated_linked(struct node *node, struct node_link *link)
 {
+    const void *entry;
+
+    if (link->is_bulk && link->id & LINK_INBOUND)
+        return;
     each_list (id, list)
-        if (!list->compares_itself && !list->digest)
-            node_replicated_send_all(node, id, link->peer);
+        for (uint32_t i = 0; !list->compares_itself && !list->digest && (entry = list->at(node, i));
+             i++)
+            replicated_send_over(node, link, id, entry);
 }
 
 const struct node_subsystem node_replicated_subsystem = {.state_size =

@@ -47,6 +47,9 @@ struct message node_replicated_message(struct node *node, enum subsystem list, c
 /* Send an entry to a peer, unless it is NULL; or all entries. */
 void node_replicated_send(struct node *node, enum subsystem list, uint64_t peer, const void *entry);
 void node_replicated_send_all(struct node *node, enum subsystem list, uint64_t peer);
+/* Sends an entry over every link, so that no later message reaches a peer before it. That holds for
+ * new links too if the list has no digest. */
+void node_replicated_announce(struct node *node, enum subsystem list, const void *entry);
 
 /* --- for the node itself */
 

@@ -182,3 +182,76 @@ TEST(test_a_peer_that_returns_does_not_complete_a_policy_again)
     assert_string_equal(net->reply.bodies[0], "old");
     net_delete(net);
 }
+
+/* A peer without the policy proposes versions without a time. Another peer's round may adopt one,
+ * which then seems older than the snapshot. */
+TEST(test_a_snapshot_reaches_a_peer_that_is_linked_but_considered_dead)
+{
+    const struct op open = {.kind = OP_SNAPSHOT, .snapshot = {.id = 1, .step = SNAPSHOT_OPEN}};
+    struct net *net = net_formed(3, 3);
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text("strong"),
+                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+    struct node *first = net->peers[0].node;
+    uint64_t third = net->peers[2].node->self, at;
+    const struct node_link *link;
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    for (char key[] = "a"; *key <= 'z'; ++*key)
+        history_put(net, "strong", key, "old");
+    net->cut[0][2] = net->cut[2][0] = net->cut[1][2] = net->cut[2][1] = true;
+    net_run(net, 20000);
+    net->cut[0][2] = net->cut[2][0] = false;
+    first->fx = &net->fx;
+    link = node_link_for(first, third);
+    net_step(net, &net->peers[0], &(struct event){.kind = EVENT_TIMER});
+    while (link->state == LINK_DIALING || link->state == LINK_SHAKING)
+        net_run(net, 1);
+    net->peers[2].sleeps_until = net->now + INSTANT_MS(200);
+    at = net_do(net, 0, &open)->revision;
+    assert_true(link->state == LINK_READY && !node_peer_is_reachable(first, third));
+    net_kill(net, 1);
+    net_run(net, 1000);
+    for (char key[] = "a"; *key <= 'z'; ++*key) {
+        op = net_op(OP_PUT, key, "new");
+        op.ns = slice_text("strong");
+        (void)net_do(net, 2, &op);
+        op = (struct op){.kind = OP_GET, .ns = op.ns, .key = op.key};
+        assert_string_equal(net_do(net, 0, &op)->bodies[0], "new");
+    }
+    net_boot(net, 1);
+    net_run(net, 10000);
+    op.at = at;
+    op.kv.is_backup = true;
+    for (char key[] = "a"; *key <= 'z'; ++*key) {
+        op.key = slice_text(key);
+        assert_string_equal(net_do(net, 0, &op)->bodies[0], "old");
+    }
+    net_delete(net);
+}
+
+TEST(test_a_large_write_does_not_overtake_a_policy)
+{
+    static const uint8_t large[2 * FRAME_CHUNK_MAX];
+    const struct op open = {.kind = OP_SNAPSHOT, .snapshot = {.id = 1, .step = SNAPSHOT_OPEN}};
+
+    for (unsigned has_bulk_link = 0; has_bulk_link < 2; has_bulk_link++) {
+        struct net *net = net_formed(2, 2);
+        struct op put = net_op(OP_PUT, "k", "");
+        link_id main = node_peer(net->peers[0].node, net->peers[1].node->self)->link->id;
+
+        put.kv.body = slice_of(large, sizeof(large));
+        if (has_bulk_link)
+            assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+        net->bytes_per_ms = 1000000;
+        for (unsigned i = 0; i < NET_LINKS; i++)
+            for (unsigned side = 0; side < 2; side++)
+                if (net->links[i].peer[side] == 0 && net->links[i].link[side] == main)
+                    net->links[i].wires[!side].busy_until = net->now + INSTANT_MS(500);
+        (void)net_ask(net, 0, &open);
+        (void)net_ask(net, 0, &put);
+        net_run(net, 100);
+        assert_int_equal(net->peers[1].node->history.on_count, 1);
+        net_delete(net);
+    }
+}
