@@ -31,7 +31,10 @@ uint64_t node_history_latest(struct node *node)
 
     if (time <= node->history.floor)
         time = node->history.floor + crdt_stamp_of(1);
-    return node_history_is_far(node, time) ? crdt_stamp_of(node->wall_ms + FAR_MS) : time;
+    /* An HLC follows others only up to a limit, which depends on each peer's wall clock. */
+    return time_is_ahead(node, time, CRDT_CLOCK_AHEAD_MS - 2 * HISTORY_AHEAD_MS)
+               ? crdt_stamp_of(node->wall_ms + FAR_MS)
+               : time;
 }
 
 /* A history may begin ahead of the wall clock, and would not keep a version from before then. */

@@ -255,3 +255,23 @@ TEST(test_a_large_write_does_not_overtake_a_policy)
         net_delete(net);
     }
 }
+
+TEST(test_a_history_begins_after_a_write_that_a_fast_clock_has_dated)
+{
+    struct net *net = net_formed(3, 3);
+    struct op on = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text("eventual"),
+                    .space = {.history_ms = HISTORY_FOREVER_MS, .has_history = true}};
+    struct op put = net_op(OP_PUT, "k", "old");
+    struct node *fast = net->peers[2].node;
+    uint64_t written;
+
+    net->wall_ahead_ms[2] = 900;
+    net_run(net, 1000);
+    written = fast->clock.last = crdt_stamp_of(fast->wall_ms + CRDT_CLOCK_AHEAD_MS);
+    put.ns = on.ns;
+    assert_int_equal(net_do(net, 2, &put)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 0, &on)->status, STATUS_OK);
+    assert_true(node_history_since(net->peers[0].node, on.ns) > written);
+    net_delete(net);
+}
