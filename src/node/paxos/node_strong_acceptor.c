@@ -86,6 +86,7 @@ static void acceptor_promise(struct node *node, struct node_task *task, enum sta
                      : STATUS_CORRUPT;
     if (status == STATUS_OK && node_gc_is_purging(node, task->hash_prefix))
         status = STATUS_RECOVERING;
+    node_strong_note_rival(node, task, task->origin);
     promised = node_strong_promised(node, task);
     if (status != STATUS_OK || promised >= task->replica.ballot) {
         acceptor_reply(node, task, status != STATUS_OK ? status : STATUS_CONFLICT, promised);

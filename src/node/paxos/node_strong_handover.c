@@ -17,6 +17,7 @@
 #include "node_strong_impl.h"
 
 #define MOVES_MAX 2u /* one handover, and the final move back */
+#define NO_QUORUM_US INSTANT_S(1)
 
 static struct strong_proposer *handover_slot(struct node *node, const struct node_task *task)
 {
@@ -43,8 +44,35 @@ void node_strong_note_promise(struct node *node, const struct node_task *task, u
     const struct strong_proposer *slot = transfer > 0 ? handover_slot(node, task) : NULL;
 
     if (slot) /* the row is sent once in each phase */
-        node->state.strong->proposers.yields[slot->row % YIELD_SLOTS] =
-            (struct strong_yield){slot->row, peer, node->now + 2 * transfer};
+        node->state.strong->proposers.yields[slot->row % YIELD_SLOTS] = (struct strong_yield){
+            .row = slot->row, .peer = peer, .until = node->now + 2 * transfer};
+}
+
+void node_strong_note_no_quorum(struct node *node, const struct node_task *round)
+{
+    const struct strong_proposer *slot = handover_slot(node, round);
+    struct strong_yield *yield;
+
+    if (!slot)
+        return;
+    yield = &node->state.strong->proposers.yields[slot->row % YIELD_SLOTS];
+    if (yield->row != slot->row)
+        *yield = (struct strong_yield){.row = slot->row};
+    yield->lacks_quorum_until = node->now + NO_QUORUM_US;
+}
+
+/* The other proposer may need this acceptor, which promises each of its own peer's futile attempts.
+ * That happens if a namespace lock excludes this peer while another owner is down. */
+void node_strong_note_rival(struct node *node, const struct node_task *task, uint64_t peer)
+{
+    uint64_t row = node_strong_row_id(node, task);
+    struct strong_yield *yield =
+        node->state.strong ? &node->state.strong->proposers.yields[row % YIELD_SLOTS] : NULL;
+
+    if (!yield || yield->row != row || node->now >= yield->lacks_quorum_until)
+        return;
+    yield->peer = peer;
+    yield->until = yield->lacks_quorum_until;
 }
 
 bool node_strong_yields(struct node *node, const struct node_task *round)
@@ -66,6 +94,7 @@ void node_strong_note_proposer(struct node *node, const struct node_task *task, 
     yield = &node->state.strong->proposers.yields[slot->row % YIELD_SLOTS];
     if (yield->row == slot->row)
         yield->until = 0;
+    node_strong_note_rival(node, task, peer);
     if (slot->peer && slot->peer != peer && slot->moves < MOVES_MAX)
         slot->moves++;
     slot->peer = peer;

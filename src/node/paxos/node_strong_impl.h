@@ -200,14 +200,18 @@ struct strong_proposers {
         uint8_t moves;       /* how often the proposer has changed, up to MOVES_MAX */
     } keys[PROPOSER_SLOTS];
     struct strong_yield {
-        uint64_t row, peer; /* a large row, for which this peer has made a promise to `peer` */
+        uint64_t row, peer; /* attempts on the row wait for those of `peer` */
         instant until;
+        instant lacks_quorum_until; /* too few acceptors have answered this peer's last prepare */
     } yields[YIELD_SLOTS];
 };
 /* Notes that `peer` has begun an attempt on a row of `size` bytes. */
 void node_strong_note_promise(struct node *node, const struct node_task *task, uint64_t peer,
                               size_t size);
-/* Returns whether a round should wait for such an attempt, instead of preempting it. */
+/* Notes that a round's prepare has reached no quorum, and that `peer` is trying to propose. */
+void node_strong_note_no_quorum(struct node *node, const struct node_task *round);
+void node_strong_note_rival(struct node *node, const struct node_task *task, uint64_t peer);
+/* Returns whether a round should wait for another peer's attempt, instead of preempting it. */
 bool node_strong_yields(struct node *node, const struct node_task *round);
 /* Notes that `peer` has proposed a version of the task's key. */
 void node_strong_note_proposer(struct node *node, const struct node_task *task, uint64_t peer);

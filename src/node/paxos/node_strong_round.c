@@ -237,6 +237,8 @@ void node_round_retry(struct node *node, struct node_task *round, enum status st
     if (status == STATUS_UNREACHABLE && round->round.is_unpromised)
         status = STATUS_NO_SPACE;
     round->round.is_full = status == STATUS_NO_SPACE;
+    if (round->round.phase == ROUND_PREPARE && status == STATUS_UNREACHABLE)
+        node_strong_note_no_quorum(node, round);
     node_chunks_finish(node, round,
                        round->round.phase == ROUND_ACCEPT ? CHUNKS_UNKNOWN : CHUNKS_NOT_SENT);
     /* A log has its own backoff, and the time that a round has waited for it means nothing. */

@@ -558,6 +558,37 @@ TEST(test_an_owner_that_a_lock_excludes_passes_its_requests_on)
     net_delete(log.net);
 }
 
+/* The lock is hidden from the first owner, as if its polls were slow. */
+TEST(test_an_excluded_owner_does_not_keep_outbidding_the_sequencer_that_needs_it)
+{
+    struct log_net log = log_net(3);
+    struct op lock = {.kind = OP_NSLOCK, .nslock.names = slice_text(LOCKS)};
+    struct op excluded = strong_op(OP_PUT, "value"), write = excluded;
+    struct node *first;
+    ticket asked = 0;
+
+    net_kill(log.net, log.owners[0]);
+    net_run(log.net, 10000);
+    assert_int_equal(net_do(log.net, log.owners[1], &lock)->status, STATUS_OK);
+    write.lock = log.net->reply.lock;
+    net_boot(log.net, log.owners[0]);
+    net_run(log.net, 100);
+    first = log.net->peers[log.owners[0]].node;
+    net_kill(log.net, log.owners[2]);
+    log.net->delay_ms = 10;
+    for (unsigned i = 0; i < 90; i++) {
+        struct node_nslocks *locks = first->state.nslocks;
+
+        first->state.nslocks = NULL;
+        (void)net_ask(log.net, log.owners[0], &excluded);
+        first->state.nslocks = locks;
+        asked = i == 5 ? net_ask(log.net, log.owners[1], &write) : asked;
+        net_run(log.net, 20);
+    }
+    assert_true(log.net->answered[asked % NET_ANSWERS] > 0);
+    net_delete(log.net);
+}
+
 /* Holds all disks for `ms` during each of three writes. Returns whether the entry peer has then
  * been asked to wait for the sequencer. */
 static bool is_excused_after(unsigned ms)
