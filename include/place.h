@@ -100,6 +100,8 @@ const struct place_record *place_at(const struct place *place, uint32_t index);
 /* place_layout returns the hash over all that says who owns a key: the records that are not OUT
  * (state, weight, host, zone, id) and the classes of replicas. 0 for an empty list. */
 uint64_t place_layout(struct place *place);
+/* Returns the same hash without the settings of namespaces. */
+uint64_t place_peers_layout(struct place *place);
 /* place_digest returns the sum over all records (OUT included) of siphash(record): its part of
  * the table digest on pings. */
 uint64_t place_digest(const struct place *place);

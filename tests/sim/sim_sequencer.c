@@ -1,7 +1,8 @@
 /* sim_sequencer.c: the profile `sequencer`: the clients and invariants of `frontend`, on `together`
  * namespaces. Most faults are short and hit the peer that is likely to be the sequencer, so that
  * takeovers follow each other and overlap. Depending on the seed, disks also fill up, and an
- * operator changes the number of replicas or the placement, or forgets the sequencer. */
+ * operator changes the number of replicas or the placement, adds namespaces, or forgets the
+ * sequencer. */
 #include "sim_all.h"
 #include "sim_together.h"
 #include "sim_upkeep.h"
@@ -109,6 +110,21 @@ static void sequencer_move(struct sim *sim, struct sim_node *peer)
     sim_step(sim, peer, &event);
 }
 
+/* That changes the layout, but not the owners of any log. */
+static void sequencer_add_namespace(struct sim *sim)
+{
+    struct event event = {.kind = EVENT_REQUEST, .request.ticket = ++sim->tickets};
+    char name[16];
+
+    (void)snprintf(name, sizeof(name), "added%u", (unsigned)prng_below(&sim->rng, 100));
+    event.request.op =
+        (struct op){.kind = OP_SPACE_PUT,
+                    .ns = slice_text(name),
+                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+    sim_net_heal(sim);
+    sim_step(sim, sim_awake_peer(sim, &sim->rng), &event);
+}
+
 /* Only one disk may be lost at a time, and not that of the peer through which the others join. */
 static bool sequencer_may_wipe(struct sim *sim, const struct sim_node *peer)
 {
@@ -144,6 +160,8 @@ static bool sequencer_fault(struct sim *sim)
         sequencer_resize(sim, peer);
     } else if (sim->plan.has_placement_moves) {
         sequencer_move(sim, peer);
+    } else if (sim->seed % 8 == 0 || sim->seed % 8 == 5) {
+        sequencer_add_namespace(sim);
     } else {
         sim_net_heal(sim);
     }

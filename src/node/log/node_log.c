@@ -2,7 +2,7 @@
  * register that holds the tail.
  *
  *   FOLLOWING --propose the found tail again--> RECOVERING --propose an empty entry--> LEADING
- *       ^-------------- another tail is found, the layout changes, or a round fails ------'
+ *       ^-------------- another tail is found, the owners change, or a round fails -------'
  *
  * The round is an ordinary one (node/paxos), whose only request is the `driver` task. Rounds start
  * from the timer, so that all requests of a loop iteration share an entry. */
@@ -244,7 +244,7 @@ static enum status log_prepare(struct node *node, struct node_log *log)
     if (log->state == LOG_FOLLOWING && (list_is_empty(&log->waiters) || node->now < log->resume_at))
         return STATUS_COLD;
     if (!node_space_is_together(node, log->ns) ||
-        (log->state != LOG_FOLLOWING && log->layout != place_layout(node->place)))
+        (log->state != LOG_FOLLOWING && log->placement != node_log_placement(node, log)))
         return STATUS_LAYOUT;
     if (log_gives_way(log) && !log_is_first_owner(node, log))
         return STATUS_CONFLICT;
@@ -313,7 +313,8 @@ struct slice node_log_propose(struct node *node, struct node_task *round, struct
     if (task->coord.verdict != STATUS_OK)
         return SLICE_NONE;
     log->ballot = round->round.is_read_only ? log->ballot : round->round.ballot;
-    is_current = !log->found && log->state != LOG_FOLLOWING && log->layout == round->round.layout;
+    is_current = !log->found && log->state != LOG_FOLLOWING &&
+                 log->placement == node_log_placement(node, log);
     if (log->next && !node_log_tail_decode(blob_slice(log->next), &next))
         ensure_unreachable();
     if (is_current && log->next && tail.id == next.id) /* an earlier attempt has stored it */
@@ -329,7 +330,7 @@ struct slice node_log_propose(struct node *node, struct node_task *round, struct
     }
     blob_drop(&log->found);
     log->found = node_log_tail_encode(&tail);
-    log->found_layout = round->round.layout;
+    log->found_placement = node_log_placement(node, log);
     return blob_slice(log->found);
 }
 
@@ -382,7 +383,7 @@ static void log_adopt(struct node *node, struct node_log *log, struct list *depo
     log_clear(node, log, deposed);
     log_note_tail(node, log, &tail);
     log->state = LOG_RECOVERING;
-    log->layout = log->found_layout;
+    log->placement = log->found_placement;
     log->since = node_stamp(node);
     log->version = tail.version;
     log->keys = tail.keys;

@@ -38,6 +38,9 @@ struct node_log;
 
 /* Returns the log of a `together` namespace, or NULL if memory has run out. */
 struct node_log *node_log_of(struct node *node, struct slice ns);
+/* Returns a hash that changes with the layout, unless that change concerns only other namespaces.
+ */
+uint64_t node_log_placement(struct node *node, const struct node_log *log);
 /* Returns whether this peer is the sequencer, as far as it knows. */
 bool node_log_is_leading(struct node *node, const struct node_log *log);
 /* OK: the task may run now. COLD: it waits, for example until this peer has taken over. */

@@ -87,7 +87,8 @@ bool node_log_is_confirmed(struct node *node, const struct node_log *log,
 {
     const struct task_away *away = &task->away;
 
-    return task->kind == TASK_OP && away->tail_version != 0 && away->tail_layout == log->layout &&
+    return task->kind == TASK_OP && away->tail_version != 0 &&
+           away->tail_layout == place_layout(node->place) &&
            away->tail_version <= log->stored.version &&
            (log->stored.id == log->last.id || (log->next && log->stored.id == log->next_id)) &&
            node->now < task->started + FRESH_US && node_log_is_leading(node, log) &&

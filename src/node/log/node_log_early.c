@@ -19,7 +19,7 @@ static bool early_is_possible(const struct node *node, const struct node_log *lo
     return task->kind == TASK_OP && task->origin == log->fast[0] && node_op_is_direct(&task->op) &&
            task->op.kv.update != UPDATE_BARRIER && task->coord.verdict == STATUS_OK &&
            !task->op.kv.is_again && !task->events.packed && task->away.tail_version != 0 &&
-           task->away.tail_layout == log->layout &&
+           task->away.tail_layout == place_layout(node->place) &&
            blob_slice(task->object).size <= EARLY_SIZE_MAX &&
            node->now < task->started + EARLY_AGE_MAX;
 }
@@ -44,9 +44,10 @@ static void early_send(struct node *node, struct node_log *log, uint64_t version
 
 void node_log_early_finish(struct node *node, struct node_log *log)
 {
-    struct message notice = {
-        .kind = MESSAGE_OP_REPLY,
-        .op_reply = {.object = log->ns, .tail = log->early.version, .tail_in = log->layout}};
+    struct message notice = {.kind = MESSAGE_OP_REPLY,
+                             .op_reply = {.object = log->ns,
+                                          .tail = log->early.version,
+                                          .tail_in = place_layout(node->place)}};
 
     if (log->early.version != 0 && log->fast[0] != log->early.peer)
         (void)node_send_plain(node, log->early.peer, &notice);

@@ -137,7 +137,7 @@ struct node_log {
     struct list in_logs;
     struct slice ns;
     enum log_state state;
-    uint64_t layout;      /* in which it took over */
+    uint64_t placement;   /* node_log_placement when it took over */
     uint64_t since;       /* a timestamp of that moment */
     uint64_t term;        /* changes when the rows in memory are discarded */
     struct log_tail last; /* the latest chosen tail; of its slices only `recent` is set */
@@ -156,7 +156,7 @@ struct node_log {
     uint64_t next_id;
     uint64_t ballot;    /* of the last round */
     struct blob *found; /* a tail that this peer did not expect, and proposes again */
-    uint64_t found_layout;
+    uint64_t found_placement;
     instant flush_at;  /* when to propose an empty entry */
     instant resume_at; /* no takeover begins before this */
     instant full_until;

@@ -121,7 +121,7 @@ void node_log_compare(struct node *node, struct node_log *log)
 {
     struct message ask = {
         .kind = MESSAGE_LOG_DIGESTS,
-        .log_digests = {.ns = log->ns, .layout = log->layout, .epoch = log->epoch}};
+        .log_digests = {.ns = log->ns, .layout = place_layout(node->place), .epoch = log->epoch}};
     struct place_owners owners;
 
     log->compare_at = INSTANT_NEVER;

@@ -69,9 +69,16 @@ void node_logs_wake(struct node *node, instant when)
     }
 }
 
+uint64_t node_log_placement(struct node *node, const struct node_log *log)
+{
+    const struct space_record *record = place_spaces_find(node->spaces, log->ns);
+
+    return place_peers_layout(node->place) + (record ? record->replicas_stamp : 0);
+}
+
 bool node_log_is_leading(struct node *node, const struct node_log *log)
 {
-    return log->state == LOG_LEADING && log->layout == place_layout(node->place);
+    return log->state == LOG_LEADING && log->placement == node_log_placement(node, log);
 }
 
 void node_log_resume(struct node *node, struct list *tasks, const struct node_outcome *outcome)

@@ -284,6 +284,11 @@ uint64_t place_layout(struct place *place)
     return place->placed == 0 ? 0 : layout ? layout : 1; /* 0 is taken by the empty list */
 }
 
+uint64_t place_peers_layout(struct place *place)
+{
+    return place_layout(place) - place->version;
+}
+
 void place_cell_set(struct place *place, const struct place_cell *cell)
 {
     uint32_t kept = 0;

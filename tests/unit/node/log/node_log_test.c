@@ -589,6 +589,24 @@ TEST(test_an_excluded_owner_does_not_keep_outbidding_the_sequencer_that_needs_it
     net_delete(log.net);
 }
 
+TEST(test_a_sequencer_keeps_its_log_when_another_strong_namespace_is_created)
+{
+    struct log_net log = log_net(3);
+    struct op other = {.kind = OP_SPACE_PUT,
+                       .ns = slice_text("other"),
+                       .space.settings.placement = PLACEMENT_TOGETHER};
+    struct node *sequencer = log.net->peers[log.owners[0]].node;
+    uint64_t layout = place_layout(sequencer->place);
+
+    log_increment(log.net, log.owners[1], 1);
+    assert_int_equal(net_do(log.net, log.owners[2], &other)->status, STATUS_OK);
+    log_increment(log.net, log.owners[1], 1);
+    assert_true(place_layout(sequencer->place) != layout);
+    assert_int_equal(counted(log.net, METRIC_LOG_TAKEOVERS), 1);
+    assert_string_equal(strong_do(log.net, log.owners[2], OP_GET, NULL)->bodies[0], "2");
+    net_delete(log.net);
+}
+
 /* Holds all disks for `ms` during each of three writes. Returns whether the entry peer has then
  * been asked to wait for the sequencer. */
 static bool is_excused_after(unsigned ms)
