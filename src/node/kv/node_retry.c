@@ -37,14 +37,18 @@ static bool retry_has_new_route(struct node *node, const struct node_task *task)
 }
 
 /* Returns false if the failure detector has declared too many owners dead: then failing at once
- * serves the client better. */
+ * serves the client better. That does not hold for a write that may have taken effect, because the
+ * client would lose its reply, such as a popped element. */
 static bool retry_may_help(struct node *node, const struct node_task *task)
 {
     enum consistency needed = node_op_needs_all(&task->op) ? CONSISTENCY_ALL : CONSISTENCY_QUORUM;
     struct place_owners owners;
     uint8_t reachable = 0;
 
-    if (node->now < node->started + SETTLE_US || (node->woke && node->now < node->woke + SETTLE_US))
+    if (node->now < node->started + SETTLE_US ||
+        (node->woke && node->now < node->woke + SETTLE_US) ||
+        (node_op_is_write(&task->op) &&
+         (task->coord.is_sent || task->away.tries > task->away.declines)))
         return true;
     owners = place_owners(node->place, place_partition(node->place, task->hash_prefix));
     for (uint8_t i = 0; i < owners.base_count; i++)

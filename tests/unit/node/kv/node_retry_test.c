@@ -74,6 +74,28 @@ TEST(test_requests_fail_at_once_when_the_owners_are_dead)
     net_delete(net);
 }
 
+/* Blocked peers count as dead at once. */
+TEST(test_a_write_that_was_sent_waits_for_dead_owners)
+{
+    struct net *net = strong_net(3);
+    struct op put = strong_op(OP_PUT, "x");
+    struct op block = {.kind = OP_BLOCK, .block.peers = slice_text("peer-1,peer-2")};
+
+    assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+    net_run(net, 6000);
+    net->kept.ticket = net_ask(net, 0, &put);
+    net_run(net, 1);
+    assert_false(is_answered(net, net->kept.ticket));
+    assert_int_equal(net_do(net, 0, &block)->status, STATUS_OK);
+    net_run(net, 500);
+    block.block.peers = slice_text("");
+    assert_int_equal(net_do(net, 0, &block)->status, STATUS_OK);
+    net_run(net, 3000);
+    assert_true(is_answered(net, net->kept.ticket));
+    assert_int_equal(net->kept.status, STATUS_OK);
+    net_delete(net);
+}
+
 /* The peer stalls, or loses its quorum, at every moment of a script's transaction. The script is
  * committed once; its outcome is never unknown. */
 TEST(test_a_script_learns_its_outcome)
