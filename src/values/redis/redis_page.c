@@ -379,9 +379,10 @@ static struct redis_block *page_patch(const struct redis_call *call, const struc
     return made;
 }
 
-/* Turns a stretch into chunks of about equal size. A block that is not in memory stays as it is. */
+/* Turns a stretch into chunks of about equal size. A block that is not in memory stays as it is. So
+ * do the entries next to it if they have less than `least` bytes, or each might become a chunk. */
 static void page_renew(const struct redis_call *call, struct redis_layout *layout,
-                       const struct page_stretch *stretch, size_t full)
+                       const struct page_stretch *stretch, size_t full, size_t least)
 {
     const struct redis_seq seq = {.call = call};
     struct redis_block **blocks = layout->blocks[stretch->seq];
@@ -389,9 +390,12 @@ static void page_renew(const struct redis_call *call, struct redis_layout *layou
     uint32_t made = stretch->from, *count = &layout->counts[stretch->seq];
     struct redis_block *patched =
         page_patch(call, stretch->patched, blocks + made, stretch->to - made);
+    bool is_cold = false;
 
     if (patched)
         blocks[made++] = patched;
+    for (uint32_t i = stretch->from; !patched && i < stretch->to; i++)
+        is_cold |= blocks[i]->page && !page_is_whole(blocks[i]) && !redis_seq_has(&seq, blocks[i]);
     for (uint32_t from = made, to; !patched && from < stretch->to; from = to) {
         size_t size = blocks[from]->size;
         bool is_loaded = (size <= goal || !page_is_whole(blocks[from])) &&
@@ -401,9 +405,12 @@ static void page_renew(const struct redis_call *call, struct redis_layout *layou
                             redis_seq_has(&seq, blocks[to]);
              to++)
             size += blocks[to]->size;
-        blocks[made++] = !is_loaded || (to == from + 1 && page_is_whole(blocks[from]))
-                             ? blocks[from]
-                             : page_make(call, blocks + from, to - from);
+        if (is_loaded && !(to == from + 1 && page_is_whole(blocks[from])) &&
+            !(is_cold && size < least))
+            blocks[made++] = page_make(call, blocks + from, to - from);
+        else
+            while (from < to)
+                blocks[made++] = blocks[from++];
     }
     memmove(blocks + made, blocks + stretch->to,
             (*count - stretch->to) * sizeof(struct redis_block *));
@@ -460,5 +467,5 @@ void redis_pages_make(const struct redis_call *call, struct redis_layout *layout
     page_choose(all, count, loose - most, body > BODY_SIZE_MAX ? body - BODY_SIZE_MAX : 0);
     while (count-- > 0) /* backwards, because the later blocks move */
         if (all[count].is_chosen)
-            page_renew(call, layout, &all[count], full);
+            page_renew(call, layout, &all[count], full, body > BODY_SIZE_MAX ? 0 : full / 4);
 }

@@ -91,6 +91,37 @@ TEST(test_scattered_changes_are_replayed_without_their_chunks)
     net_delete(log.net);
 }
 
+static void count_chunk(void *count, const uint8_t *)
+{
+    ++*(unsigned *)count;
+}
+
+TEST(test_changes_among_cold_chunks_do_not_each_become_a_chunk)
+{
+#define ADD(parity)                                                                                \
+    "for i = 1, 4000 do redis.call('zadd', 'k', 2 * i + " parity ", ('x'):rep(40) .. " parity      \
+    " .. i) end"
+    struct log_net log = log_net(3);
+    unsigned chunks = 0;
+
+    (void)log_run(log, 0, ADD("0"));
+    (void)log_barrier(log.net, 0);
+    (void)log_run(log, 0, ADD("1"));
+    net_kill(log.net, log.owners[0]);
+    for (unsigned rank = 1; rank < 3; rank++) {
+        net_kill(log.net, log.owners[rank]);
+        net_boot(log.net, log.owners[rank]);
+        log.net->peers[log.owners[rank]].is_cold = true;
+    }
+    net_run(log.net, 10000);
+    assert_int_equal(log_barrier(log.net, log.owners[1]), 1);
+    net_run(log.net, 1000);
+    redis_list_chunks(strong_row(log.net, log.owners[1])->values[0].body, count_chunk, &chunks);
+    assert_in_range(chunks, 1, 100);
+    assert_string_equal(log_run(log, 1, "return redis.call('zcard', 'k')"), ":8000\r\n");
+    net_delete(log.net);
+}
+
 /* The restarts make each chunk cold. The fields of the hash are found by their first chunks. */
 TEST(test_an_element_above_any_row_is_kept_in_chunks)
 {
