@@ -117,6 +117,32 @@ TEST(test_a_reader_gets_all)
     net_delete(net);
 }
 
+TEST(test_a_read_of_the_past_gets_all_chunks_of_a_deleted_key)
+{
+    struct net *net = filled(3);
+    struct op get = strong_op(OP_GET, NULL), delete = strong_op(OP_DELETE, NULL);
+    struct op on = {.kind = OP_SPACE_PUT,
+                    .ns = get.ns,
+                    .space = {.history_ms = HISTORY_FOREVER_MS, .has_history = true}};
+    struct net_reply present;
+
+    for (unsigned i = ITEMS; pages(net, 0).live < 20; i++)
+        (void)list_do(net, 0, "rpush", item(i), "");
+    assert_int_equal(net_do(net, 0, &on)->status, STATUS_OK);
+    net_run(net, 15000);
+    present = *net_do(net, 0, &get);
+    get.at = crdt_stamp_of(net->peers[0].node->wall_ms);
+    net_run(net, 2000);
+    assert_int_equal(net_do(net, 1, &delete)->status, STATUS_OK);
+    net_run(net, 1000);
+    for (unsigned peer = 0; peer < 3; peer++) {
+        assert_int_equal(pages(net, peer).live, 0);
+        assert_int_equal(net_do(net, peer, &get)->status, STATUS_OK);
+        assert_memory_equal(net->reply.bodies[0], present.bodies[0], sizeof present.bodies[0]);
+    }
+    net_delete(net);
+}
+
 /* Rows of a scan, all or only the pages. */
 static size_t keep_rows(struct net *net, bool has_value)
 {
