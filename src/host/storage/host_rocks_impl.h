@@ -23,6 +23,7 @@
 
 struct host_reclaim {
     _Atomic uint64_t written; /* by the commit thread: bytes of all rows so far */
+    uint64_t peak_inflow;     /* bytes written per second, at a recent peak */
     /* Commit thread: large rows that were recently replaced. */
     struct host_reclaim_recent {
         uint64_t hash;

@@ -33,6 +33,7 @@
 #define FORCE_LAST_LEVEL 3      /* BottommostLevelCompaction::kForceOptimized */
 #define UNCACHE_SIZE (64 * MIB) /* of files in one tick */
 #define TICKS_PER_S 4u
+#define PEAK_TICKS (300u * TICKS_PER_S) /* time constant with which the peak write rate decays */
 #define TICK_NS (1000000000L / TICKS_PER_S)
 
 static const enum store_family reclaim_families[] = {STORE_OBJ, STORE_IDX, STORE_HINT};
@@ -193,6 +194,7 @@ static void reclaim_scale(struct host_rocks *rocks, uint64_t space)
         .tables = reclaim_property(rocks, STORE_OBJ, "rocksdb.live-sst-files-size"),
         .blobs = reclaim_property(rocks, STORE_OBJ, "rocksdb.live-blob-file-size"),
         .volumes = rocks->ledger.used,
+        .inflow = rocks->reclaim.peak_inflow,
         .memory = rocks->options.memory,
         .resident = host_memory_resident()};
     struct host_rocks_sizes sizes = host_rocks_sizes(&usage);
@@ -391,6 +393,9 @@ static void *reclaim_run(void *context)
 
         written += added;
         state.inflow = inflow = inflow - (inflow + TICKS_PER_S - 1) / TICKS_PER_S + added;
+        rocks->reclaim.peak_inflow -= rocks->reclaim.peak_inflow / PEAK_TICKS;
+        if (inflow > rocks->reclaim.peak_inflow)
+            rocks->reclaim.peak_inflow = inflow;
         if (space < HOST_FLUSH_SPACE)
             continue;
         if (atomic_exchange(&rocks->reclaim.is_cache_drop_due, false))

@@ -2,6 +2,7 @@
 
 #define MIB (UINT64_C(1) << 20)
 #define MEMTABLE_MAX (64 * MIB) /* a restart after a crash replays two of them */
+#define MEMTABLE_FILL_S 30u     /* rows that are replaced sooner should not reach a file */
 #define MEMTABLE_COUNT 3u /* two of obj, and two each of idx and hint at a quarter of the size */
 /* The process itself, HOST_ROW_CACHE_MIN, and buffers for flushes and scans. */
 #define PROCESS_SIZE (56 * MIB)
@@ -52,8 +53,10 @@ struct host_rocks_sizes host_rocks_sizes(const struct host_rocks_usage *usage)
 {
     uint64_t space = sizes_round(usage->space, SPACE_MIN, SPACE_MAX);
     uint64_t stored = usage->tables + usage->blobs;
-    uint64_t memtable = sizes_round(sizes_min(stored / 4, space / 64), HOST_MEMTABLE_MIN,
-                                    usage->budget.memtable_max);
+    uint64_t written = usage->inflow * MEMTABLE_FILL_S;
+    uint64_t memtable =
+        sizes_round(sizes_min(stored / 4 > written ? stored / 4 : written, space / 64),
+                    HOST_MEMTABLE_MIN, usage->budget.memtable_max);
     /* Each compaction of level 0 rewrites the base level, which must therefore not be much larger
      * than level 0. A memtable whose values go to a blob file adds little to level 0. */
     uint64_t flushed = memtable / (usage->blobs / (usage->tables + 1) + 1);

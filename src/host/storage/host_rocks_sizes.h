@@ -24,6 +24,7 @@ struct host_rocks_usage {
     uint64_t space;         /* free on the disk */
     uint64_t tables, blobs; /* in SST files and in blob files */
     uint64_t volumes;       /* in volumes */
+    uint64_t inflow;        /* written per second, at a recent peak */
     uint64_t memory;        /* storage.memory; 0: the cache has a size of its own */
     uint64_t resident;      /* memory of the process */
 };

@@ -33,6 +33,19 @@ TEST(test_sizes_grow_with_the_store)
     assert_int_equal(sizes(100 * GIB, GIB, 20 * GIB).of[HOST_SIZE_BASE_LEVEL], 32 * MIB);
 }
 
+TEST(test_a_busy_store_has_large_memtables_within_its_limits)
+{
+    struct host_rocks_usage usage = {.budget = {64 * MIB, GIB}, .space = 100 * GIB, .inflow = MIB};
+
+    assert_int_equal(host_rocks_sizes(&usage).of[HOST_SIZE_MEMTABLE], 16 * MIB);
+    usage.inflow = 100 * MIB;
+    assert_int_equal(host_rocks_sizes(&usage).of[HOST_SIZE_MEMTABLE], 64 * MIB);
+    usage.budget.memtable_max = 32 * MIB;
+    assert_int_equal(host_rocks_sizes(&usage).of[HOST_SIZE_MEMTABLE], 32 * MIB);
+    usage.space = GIB;
+    assert_int_equal(host_rocks_sizes(&usage).of[HOST_SIZE_MEMTABLE], 16 * MIB);
+}
+
 /* storage.min_free keeps 3/8 of its size for flushes, and level 0 must fit into what is free. */
 TEST(test_sizes_shrink_with_the_free_space)
 {
