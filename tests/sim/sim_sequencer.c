@@ -114,6 +114,7 @@ static void sequencer_move(struct sim *sim, struct sim_node *peer)
 static void sequencer_add_namespace(struct sim *sim)
 {
     struct event event = {.kind = EVENT_REQUEST, .request.ticket = ++sim->tickets};
+    struct sim_node *peer;
     char name[16];
 
     (void)snprintf(name, sizeof(name), "added%u", (unsigned)prng_below(&sim->rng, 100));
@@ -122,7 +123,9 @@ static void sequencer_add_namespace(struct sim *sim)
                     .ns = slice_text(name),
                     .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
     sim_net_heal(sim);
-    sim_step(sim, sim_awake_peer(sim, &sim->rng), &event);
+    peer = sim_awake_peer(sim, &sim->rng);
+    if (peer)
+        sim_step(sim, peer, &event);
 }
 
 /* Only one disk may be lost at a time, and not that of the peer through which the others join. */
