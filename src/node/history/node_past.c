@@ -154,6 +154,22 @@ bool node_past_fails(struct node *node, struct node_task *task)
     return true;
 }
 
+/* A child that finishes at once re-enters this function; the outer loop then continues. */
+bool node_past_run(struct node *node, struct node_task *task, uint32_t limit,
+                   bool (*step)(struct node *node, struct node_task *task))
+{
+    struct past *past = task->past;
+
+    if (past->is_running)
+        return false;
+    past->is_running = true;
+    while (past->status == STATUS_OK && past->at < past->rows.size && past->open < limit &&
+           step(node, task))
+        ;
+    past->is_running = false;
+    return past->open == 0 && !node_past_fails(node, task);
+}
+
 void node_past_continue(struct past *past, const struct result_scan *page)
 {
     struct slice ns, name;

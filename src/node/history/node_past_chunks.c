@@ -99,28 +99,23 @@ static void chunks_heard(struct node *node, struct node_task *child,
         chunks_run(node, task);
 }
 
-/* A child that finishes at once re-enters this function; the outer loop then continues. */
+static bool chunks_read_next(struct node *node, struct node_task *task)
+{
+    struct op op = node_past_op(task, OP_GET);
+    uint8_t name[CHUNK_ROW_MAX];
+    size_t offset = task->past->at;
+
+    task->past->at += sizeof(struct past_chunk);
+    op.key = chunk_row(task->op.key, chunks_at(task->past, offset)->name, name);
+    op.kv.past = PAST_LAST_VALUE;
+    op.at = task->op.at;
+    node_past_child(node, task, &op, chunks_heard, (uint32_t)offset);
+    return true;
+}
+
 static void chunks_run(struct node *node, struct node_task *task)
 {
-    struct past *past = task->past;
-
-    if (past->is_running)
-        return;
-    past->is_running = true;
-    while (past->status == STATUS_OK && past->at < past->rows.size &&
-           past->open < CHUNKS_OPEN_MAX) {
-        struct op op = node_past_op(task, OP_GET);
-        uint8_t name[CHUNK_ROW_MAX];
-        size_t offset = past->at;
-
-        past->at += sizeof(struct past_chunk);
-        op.key = chunk_row(task->op.key, chunks_at(past, offset)->name, name);
-        op.kv.past = PAST_LAST_VALUE;
-        op.at = task->op.at;
-        node_past_child(node, task, &op, chunks_heard, (uint32_t)offset);
-    }
-    past->is_running = false;
-    if (past->open == 0 && !node_past_fails(node, task) &&
+    if (node_past_run(node, task, CHUNKS_OPEN_MAX, chunks_read_next) &&
         !chunks_inline(node, task, (struct chunk_store){.read = chunks_find}))
         node_task_fail(node, task, STATUS_CORRUPT);
 }

@@ -19,6 +19,10 @@ struct node_task *node_past_parent(struct node *node, const struct node_task *ch
                                    const struct node_outcome *outcome);
 /* Finishes a task with the error of a child, if there is one and no child is in flight. */
 bool node_past_fails(struct node *node, struct node_task *task);
+/* Has `step` start children for past->rows from past->at on, until `limit` are in flight or it
+ * returns false. Returns whether all have succeeded. After an error, it finishes the task. */
+bool node_past_run(struct node *node, struct node_task *task, uint32_t limit,
+                   bool (*step)(struct node *node, struct node_task *task));
 /* Sets the name after which the next scan of a key continues. */
 void node_past_continue(struct past *past, const struct result_scan *page);
 

@@ -205,17 +205,20 @@ static bool page_is_full(const struct node *node, const struct node_task *task)
              node->now > task->started + (task->deadline - task->started) / 2));
 }
 
-static void page_read_row(struct node *node, struct node_task *task)
+static bool page_read_row(struct node *node, struct node_task *task)
 {
     struct past *past = task->past;
     uint32_t part = (uint32_t)past->at;
     struct op op = node_past_op(task, OP_GET);
     struct result_item item;
-    struct page_row row = page_next(past, &past->at, &item);
+    struct page_row row;
 
+    if (page_is_full(node, task))
+        return false;
+    row = page_next(past, &past->at, &item);
     past->count++;
     if (row.state == ROW_KNOWN)
-        return;
+        return true;
     op.key = item.key;
     op.kv.keeps_chunks = true;
     if (task->op.kind == OP_SCAN) {
@@ -225,6 +228,7 @@ static void page_read_row(struct node *node, struct node_task *task)
         op.kv.past = row.state == ROW_CHUNK ? PAST_LAST_VALUE : PAST_AT;
     }
     node_past_child(node, task, &op, page_row_heard, part);
+    return true;
 }
 
 /* --- the result */
@@ -330,18 +334,8 @@ static void page_reply(struct node *node, struct node_task *task)
     node_task_end(node, task);
 }
 
-/* A child that finishes at once re-enters this function; the outer loop then continues. */
 static void page_run(struct node *node, struct node_task *task)
 {
-    struct past *past = task->past;
-
-    if (past->is_running)
-        return;
-    past->is_running = true;
-    while (past->status == STATUS_OK && past->at < past->rows.size && past->open < PAST_OPEN_MAX &&
-           !page_is_full(node, task))
-        page_read_row(node, task);
-    past->is_running = false;
-    if (past->open == 0 && !node_past_fails(node, task))
+    if (node_past_run(node, task, PAST_OPEN_MAX, page_read_row))
         page_reply(node, task);
 }

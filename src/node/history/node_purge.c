@@ -99,12 +99,14 @@ void node_purge_begin(struct node *node, struct node_task *task)
     node_past_child(node, task, &op, purge_heard, 0);
 }
 
-static void purge_row(struct node *node, struct node_task *task)
+static bool purge_row(struct node *node, struct node_task *task)
 {
     struct past *past = task->past;
     struct reader in = {.data = past->rows.data, .size = past->rows.size, .at = past->at};
     struct op op = node_past_op(task, purge_is_erase(&task->op) ? OP_PUT : OP_DELETE);
 
+    if (past->open > 0 && past->count == 1)
+        return false;
     op.at = 0;
     op.key = read_slice(&in, read_u16(&in));
     op.kv.ttl_ms = CRDT_EXPIRES_MAX;
@@ -117,6 +119,7 @@ static void purge_row(struct node *node, struct node_task *task)
     past->count++;
     task->coord.is_created = true;
     node_past_child(node, task, &op, purge_heard, 0);
+    return true;
 }
 
 /* The pause doubles with each pass that finds only differences between replicas. Otherwise one that
@@ -126,19 +129,11 @@ static uint64_t purge_pause_us(struct node_task *task)
     return PASS_PAUSE_US << (task->pauses < PAUSE_DOUBLINGS ? task->pauses++ : PAUSE_DOUBLINGS);
 }
 
-/* A child that finishes at once re-enters this function; the outer loop then continues. */
 static void purge_run(struct node *node, struct node_task *task)
 {
     struct past *past = task->past;
 
-    if (past->is_running)
-        return;
-    past->is_running = true;
-    while (past->status == STATUS_OK && past->at < past->rows.size && past->open < PAST_OPEN_MAX &&
-           !(past->open > 0 && past->count == 1))
-        purge_row(node, task);
-    past->is_running = false;
-    if (past->open > 0 || node_past_fails(node, task))
+    if (!node_past_run(node, task, PAST_OPEN_MAX, purge_row))
         return;
     if (past->is_truncated)
         node_purge_begin(node, task);
