@@ -23,7 +23,6 @@
 #define ERASE_TURN_US INSTANT_MS(100)       /* at most 2,560 keys a second, to spare clients */
 #define ERASE_OPEN_MAX 16u                  /* keys in flight */
 #define ERASE_AGAIN_US INSTANT_S(1)         /* after a page of which one failed */
-#define ERASE_LIST_US INSTANT_S(10)         /* that a listing may exceed the request timeout */
 #define ERASE_HEAD_SIZE 34u                 /* before a key: two dots and its length */
 #define ERASE_PATIENCE_US INSTANT_S(600)    /* without any progress */
 #define ERASE_PLAN_PATIENCE_US INSTANT_S(5) /* the same before the reply */
@@ -360,8 +359,6 @@ bool node_erase_step(struct node *node, struct node_group *group)
     op.list.limit = erase_is_planning(node, job) ? ERASE_PLAN_PAGE : ERASE_PAGE;
     op.list.with_unsettled = node_is_ordered(node, op.ns);
     op.list.cursor.stamp = 1; /* nobody will watch from here */
-    group->parent->deadline =
-        node->now + INSTANT_MS(node->config.request_timeout_ms) + ERASE_LIST_US;
     group->is_asked = node_group_child(node, group, &op);
     return false;
 }

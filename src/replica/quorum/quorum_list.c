@@ -31,6 +31,7 @@
 
 #define LIST_MORE 32u /* times as many rows are asked for after a page without a live one */
 #define LIST_GRACE_MIN INSTANT_MS(20)
+#define LIST_SILENCE_US INSTANT_S(10) /* after which the missing replies count as lost */
 
 /* --- pages */
 
@@ -98,6 +99,13 @@ static void list_send(struct quorum *quorum, const struct quorum_op *op, struct 
     if (listing->is_checking)
         output.keys = buffer_slice(&listing->doubts);
     quorum->config.emit(quorum->config.context, &output);
+}
+
+/* Sets the timer for the end of the grace period, or else for the longest silence. */
+static void list_await(struct quorum *quorum, instant now, struct quorum_op *op)
+{
+    op->hedge = op->listing->grace_end > now ? op->listing->grace_end : now + LIST_SILENCE_US;
+    quorum_timer_set(quorum, op);
 }
 
 static void bytes_keep(uint8_t *into, struct slice from)
@@ -175,6 +183,7 @@ enum status quorum_list(struct quorum *quorum, instant now,
     op->listing = pool_take(&quorum->listings);
     list_fill(op, request);
     op->listing->began = now;
+    list_await(quorum, now, op);
     for (unsigned i = 0; i < request->peer_count; i++)
         if (op->listing->pages[i].state == PART_IDLE)
             list_send(quorum, op, &op->listing->pages[i]);
@@ -510,8 +519,8 @@ static bool list_is_complete(struct quorum *quorum, instant now, struct quorum_o
     if (!list_suffices(quorum, op, 1u << PART_ANSWERED))
         return false;
     if (listing->grace_end == 0 && now < op->deadline) {
-        op->hedge = listing->grace_end = now + instant_min(grace, (op->deadline - now) / 4);
-        quorum_timer_set(quorum, op);
+        listing->grace_end = now + instant_min(grace, (op->deadline - now) / 4);
+        list_await(quorum, now, op);
     }
     return now >= listing->grace_end || list_count_parts(listing, PART_ASKED) == 0;
 }
@@ -535,6 +544,7 @@ static void list_judge(struct quorum *quorum, instant now, struct quorum_op *op)
     struct quorum_output output = {.status = STATUS_OK};
     struct slice reach;
 
+    list_await(quorum, now, op);
     if (list_is_checking(listing))
         return;
     if (list_is_complete(quorum, now, op)) {
@@ -622,11 +632,8 @@ void quorum_list_lost(struct quorum *quorum, instant now, struct quorum_op *op, 
 
 void quorum_list_expire(struct quorum *quorum, instant now, struct quorum_op *op)
 {
-    if (instant_is_due(op->deadline, now)) {
+    if (instant_is_due(op->deadline, now) || op->hedge != op->listing->grace_end)
         list_finish(quorum, op, &(struct quorum_output){.status = STATUS_DEADLINE});
-        return;
-    }
-    op->hedge = INSTANT_NEVER;
-    quorum_timer_set(quorum, op);
-    list_judge(quorum, now, op);
+    else
+        list_judge(quorum, now, op);
 }

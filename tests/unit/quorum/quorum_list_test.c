@@ -56,12 +56,13 @@ static void give(uint64_t from, bool is_last)
 static const uint64_t peers[] = {1, 2, 3, 4, 5};
 static uint8_t copies_min;
 static bool may_end_dead;
+static instant deadline;
 
 static enum status begin(uint16_t count, uint16_t may_miss, uint32_t limit, unsigned reachable)
 {
     bool is_reachable[5];
     const struct quorum_list_request request = {.id = 1,
-                                                .deadline = INSTANT_S(2),
+                                                .deadline = deadline,
                                                 .ns = slice_text("ns"),
                                                 .limit = limit,
                                                 .peers = peers,
@@ -82,6 +83,7 @@ FIXTURE(setup)
     bench_init(&bench, 4);
     has_passed = may_end_dead = false;
     copies_min = 0;
+    deadline = INSTANT_S(2);
     return 0;
 }
 
@@ -110,6 +112,17 @@ TEST_ANEW(test_pages_are_merged_by_key)
     assert_int_equal(bench.required, 2);
     give(2, true); /* a straggler */
     bench_expect(&bench, "");
+}
+
+TEST_ANEW(test_a_lost_reply_is_not_awaited_until_a_distant_deadline)
+{
+    deadline = INSTANT_S(60);
+    assert_int_equal(begin(3, 1, 10, 7), STATUS_OK);
+    give(1, true);
+    quorum_expire(bench.quorum, INSTANT_S(10));
+    assert_int_equal(quorum_count(bench.quorum), 1);
+    quorum_expire(bench.quorum, INSTANT_S(11));
+    assert_int_equal(quorum_count(bench.quorum), 0);
 }
 
 TEST_ANEW(test_copies_of_a_key_are_merged)
