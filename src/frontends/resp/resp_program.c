@@ -401,6 +401,7 @@ static enum resp_verdict program_failed(struct resp_call *call, const struct res
     if (!program->is_write || status == STATUS_OBJECT_LOCK ||
         (result->outcome == OUTCOME_NONE && (status == STATUS_TYPE || status == STATUS_PERMISSION)))
         failure.outcome = OUTCOME_NOT_STORED;
+    failure.is_final &= failure.outcome == OUTCOME_UNKNOWN;
     if (failure.outcome == OUTCOME_NOT_STORED && status != STATUS_DEADLINE &&
         status != STATUS_UNREACHABLE) {
         /* Only a sequencer can commit so much, and its reason to decline may have passed. */

@@ -332,6 +332,12 @@ TEST(test_a_read_has_no_unknown_outcome)
     assert_true(redis_ask(&owner->client, "MGET a b"));
     assert_false(fail_op(owner, STATUS_DEADLINE, OUTCOME_UNKNOWN));
     assert_memory_equal(client_take(&owner->client), "-NOQUORUM not-stored", 20);
+    assert_true(redis_ask(&owner->client, "MGET a b"));
+    assert_false(redis_reply(&owner->client, &(struct result){.kind = OP_UPDATE,
+                                                              .status = STATUS_DEADLINE,
+                                                              .outcome = OUTCOME_UNKNOWN,
+                                                              .is_final = true}));
+    assert_null(strstr(client_take(&owner->client), "may have been applied"));
     owner_close(owner);
 }
 
