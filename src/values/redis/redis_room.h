@@ -117,27 +117,23 @@ struct redis_extent {
 };
 /* Consecutive entries of a sequence. */
 struct redis_block {
-    /* A search mostly reads only the first two fields, which is one cache miss for each block. */
-    uint64_t key_start[2]; /* the first 16 bytes of its first key, as numbers; 0: not known */
-    struct redis_block *child[2];
     const uint8_t *data; /* NULL: its chunk has not been read yet */
     uint32_t size, count;
-    struct redis_block *parent;
-    struct redis_extent left; /* of the subtree child[0] */
-    struct redis_page *page;  /* the chunk that has these bytes at `from`; NULL: it is inline */
+    struct redis_node *leaf;
+    struct redis_page *page; /* the chunk that has these bytes at `from`; NULL: it is inline */
     uint32_t from;
     uint32_t capacity; /* 0: the bytes are borrowed, and are copied before a change */
     /* Entry i begins at starts[i] - starts[0]. NULL: the block has not been indexed yet. */
     uint32_t *starts, start_capacity;
-    uint32_t priority;
     struct redis_block *previous, *next;
 };
 struct redis_tree {
-    struct redis_block *root, *first, *last;
+    struct redis_node *root;
+    struct redis_block *first, *last;
     struct redis_extent all;
     uint64_t encoded_size;   /* of its blocks */
     struct value_open *open; /* which supplies the memory and records the changes, or NULL */
-    uint32_t block_count, inserted;
+    uint32_t block_count;
     uint8_t number; /* of the sequence in that value */
 };
 #define BLOCK_HEAD_SIZE 8u      /* bytes of an encoded block, apart from its entries */
@@ -147,15 +143,21 @@ struct redis_tree {
 #define PAGE_CONTINUED 0x80000000u /* in the size of each chunk of a page but the first */
 #define PAGE_PATCH 0xC0000000u     /* instead, in the size that a patch gives its page */
 #define PAGE_PATCHES_MAX 15u
+struct redis_seq;
 /* Fills an empty tree with an array of blocks. */
-void redis_tree_build(struct redis_tree *tree, struct redis_block *blocks, uint32_t count);
+void redis_tree_build(const struct redis_seq *seq, struct redis_block *blocks, uint32_t count);
 /* Adds a block after another one, or at the start if that is NULL. */
-void redis_tree_insert(struct redis_tree *tree, struct redis_block *previous,
+void redis_tree_insert(const struct redis_seq *seq, struct redis_block *previous,
                        struct redis_block *block);
 void redis_tree_remove(struct redis_tree *tree, struct redis_block *block);
 /* Sets the count and the size of a block that is in a tree. */
 void redis_tree_resize(struct redis_tree *tree, struct redis_block *block, uint32_t count,
                        uint32_t size);
+/* Must follow a change of a block's first key. */
+void redis_tree_rekey(struct redis_block *block);
+/* Finds the last block whose first key is not larger than `key`, or else the first one. False: it
+ * has found a block whose chunk is missing instead. */
+bool redis_tree_search(const struct redis_seq *seq, struct slice key, struct redis_block **found);
 /* Returns the position of a block. */
 struct redis_extent redis_tree_position(const struct redis_block *block);
 /* Returns the block with the entry `wanted`, or with that byte if `is_offset` is set, and sets its
@@ -184,6 +186,11 @@ void redis_entry_put(struct buffer *out, struct slice prefix, struct slice key, 
 bool redis_seq_decode(struct redis_seq *seq, struct slice bytes, const struct redis_shelf *shelf);
 /* Checks every entry of a sequence from outside, which must have no chunks. */
 bool redis_seq_is_sound(const struct redis_seq *seq);
+/* Returns memory that lasts as long as the tree. */
+void *redis_seq_alloc(const struct redis_seq *seq, size_t size);
+/* Compares the first key of a block with another. False: a chunk is missing. */
+bool redis_seq_compare_first(const struct redis_seq *seq, struct redis_block *block,
+                             struct slice other, int *order);
 /* Returns whether the bytes of a block are in memory, and requests them otherwise. */
 bool redis_seq_has(const struct redis_seq *seq, struct redis_block *block);
 /* Returns the position after the last entry. */

@@ -78,7 +78,7 @@ void redis_entry_put(struct buffer *out, struct slice prefix, struct slice key, 
 
 /* --- blocks */
 
-static void *seq_alloc(const struct redis_seq *seq, size_t size)
+void *redis_seq_alloc(const struct redis_seq *seq, size_t size)
 {
     return seq->tree->open ? redis_open_alloc(seq->tree->open, size) : redis_room(seq->call, size);
 }
@@ -104,7 +104,7 @@ static bool seq_index(const struct redis_seq *seq, struct redis_block *block)
     if (block->starts || !redis_seq_has(seq, block))
         return block->starts != NULL;
     block->start_capacity = block->count + (block->page ? 0 : block->count / 2 + 4);
-    block->starts = seq_alloc(seq, block->start_capacity * sizeof *block->starts);
+    block->starts = redis_seq_alloc(seq, block->start_capacity * sizeof *block->starts);
     at = block->data;
     end = at + block->size;
     for (uint32_t i = 0; i < block->count; i++) {
@@ -151,7 +151,7 @@ bool redis_seq_decode(struct redis_seq *seq, struct slice bytes, const struct re
         return bytes.size == 0;
     in = heads;
     (void)read_slice(&in, (size_t)count * BLOCK_HEAD_SIZE);
-    blocks = seq_alloc(seq, count * sizeof *blocks);
+    blocks = redis_seq_alloc(seq, count * sizeof *blocks);
     array_each (struct redis_block, block, blocks, count) {
         uint32_t entries = read_u32(&heads), size = read_u32(&heads);
 
@@ -165,7 +165,7 @@ bool redis_seq_decode(struct redis_seq *seq, struct slice bytes, const struct re
     }
     if (!reader_is_done(&in))
         return false;
-    redis_tree_build(seq->tree, blocks, count);
+    redis_tree_build(seq, blocks, count);
     seq->count = seq->tree->all.count;
     return true;
 }
@@ -281,10 +281,9 @@ static bool seq_is_large(const struct redis_block *block)
            block->page->chunk_count > 1 && block->page->patch_count == 0 && block->from == 0;
 }
 
-/* Compares the first key of a block with another. The first chunk of a large entry usually decides
- * that. False: a chunk is missing. */
-static bool seq_compare_first(const struct redis_seq *seq, struct redis_block *block,
-                              struct slice other, int *order)
+/* The first chunk of a large entry usually decides. */
+bool redis_seq_compare_first(const struct redis_seq *seq, struct redis_block *block,
+                             struct slice other, int *order)
 {
     if (seq_is_large(block)) {
         struct reader in = reader_over(redis_page_start(seq->call, block->page));
@@ -306,52 +305,17 @@ static bool seq_compare_first(const struct redis_seq *seq, struct redis_block *b
     return true;
 }
 
-/* Sets two numbers that have the order of the first bytes of a key. */
-static void key_start_of(struct slice key, uint64_t start[2])
-{
-    uint8_t bytes[2 * sizeof *start] = {};
-
-    if (key.size > 0)
-        memcpy(bytes, key.data, instant_min(key.size, sizeof bytes));
-    start[0] = bytes_load_u64(bytes);
-    start[1] = bytes_load_u64(bytes + sizeof *start);
-}
-
-/* Compares a block's first key with the start of another. 0: that does not decide. */
-static int seq_compare_start(struct redis_block *block, const uint64_t other[2])
-{
-    const uint64_t *start = block->key_start;
-    struct slice key, item;
-
-    if ((start[0] | start[1]) == 0) {
-        if (!block->data || !entry_read(block->data, block->data + block->size, &key, &item))
-            return 0;
-        key_start_of(key, block->key_start);
-    }
-    return start[0] != other[0] ? (start[0] > other[0]) - (start[0] < other[0])
-                                : (start[1] > other[1]) - (start[1] < other[1]);
-}
-
 bool redis_seq_find(const struct redis_seq *seq, struct slice key, struct redis_at *at)
 {
-    struct redis_block *found = seq->tree->first; /* the last one whose first key is not larger */
+    struct redis_block *found;
+    bool is_loaded = redis_tree_search(seq, key, &found);
     uint32_t low = 0, high;
-    uint64_t start[2];
     int order;
 
-    key_start_of(key, start);
-    for (struct redis_block *block = seq->tree->root; block; block = block->child[order <= 0]) {
-        __builtin_prefetch(block->child[0]);
-        __builtin_prefetch(block->child[1]);
-        order = block == seq->tree->first ? -1 : seq_compare_start(block, start);
-        if (order == 0 && !seq_compare_first(seq, block, key, &order)) {
-            *at = (struct redis_at){.block = block};
-            return false;
-        }
-        found = order <= 0 ? block : found;
-    }
     *at = (struct redis_at){.block = found};
-    if (seq_is_large(found) && !seq_compare_first(seq, found, key, &order))
+    if (!is_loaded)
+        return false;
+    if (seq_is_large(found) && !redis_seq_compare_first(seq, found, key, &order))
         return false;
     if (seq_is_large(found) && order != 0) {
         *at = seq_at(seq, found, order < 0);
@@ -362,6 +326,8 @@ bool redis_seq_find(const struct redis_seq *seq, struct slice key, struct redis_
     for (high = found->count; low < high;) {
         uint32_t middle = (low + high) / 2;
 
+        __builtin_prefetch(found->data + (found->starts[(low + middle) / 2] - found->starts[0]));
+        __builtin_prefetch(found->data + (found->starts[(middle + high) / 2] - found->starts[0]));
         if (seq_compare(found, found->starts[middle] - found->starts[0], key) < 0)
             low = middle + 1;
         else
@@ -377,10 +343,10 @@ bool redis_seq_find(const struct redis_seq *seq, struct slice key, struct redis_
 static struct redis_block *seq_add(const struct redis_seq *seq, struct redis_block *previous,
                                    const struct redis_block *model)
 {
-    struct redis_block *block = seq_alloc(seq, sizeof *block);
+    struct redis_block *block = redis_seq_alloc(seq, sizeof *block);
 
     *block = *model;
-    redis_tree_insert(seq->tree, previous, block);
+    redis_tree_insert(seq, previous, block);
     return block;
 }
 
@@ -391,7 +357,7 @@ static uint8_t *seq_own(const struct redis_seq *seq, struct redis_block *block, 
 
     if (size > block->capacity || block->capacity == 0) {
         size_t capacity = size < BLOCK_FULL / 2 ? 2 * size + 64 : size + size / 4;
-        uint8_t *data = seq_alloc(seq, capacity);
+        uint8_t *data = redis_seq_alloc(seq, capacity);
 
         if (block->size > 0)
             memcpy(data, block->data, block->size);
@@ -442,9 +408,11 @@ static void seq_join(const struct redis_seq *seq, struct redis_at *at)
     struct redis_block *block = at->block;
     unsigned left = 2; /* pairs */
 
-    for (; block && left < 4 && block->previous; left++)
+    if (!block || block->page)
+        return;
+    for (; left < 4 && block->previous; left++)
         block = block->previous;
-    while (block && block->next && left > 0) {
+    while (block->next && left > 0) {
         struct redis_block *next = block->next;
         uint32_t count = block->count + next->count, size = block->size + next->size;
 
@@ -471,6 +439,8 @@ static void seq_cut(const struct redis_seq *seq, struct redis_at *at)
     uint32_t goal = at->index == block->count - 1 ? block->size : at->index ? block->size / 2 : 0;
     struct redis_at cut;
 
+    if (at->index == 0)
+        redis_tree_rekey(block);
     if (block->count == 1 && block->size > BLOCK_ALONE)
         seq_join(seq, at); /* the block that this one has split */
     if (block->size <= BLOCK_FULL || block->count < 2)
@@ -553,6 +523,8 @@ static void seq_take(struct redis_seq *seq, struct redis_at *at, uint32_t count,
             block->starts[i] = block->starts[i + count] - size;
     }
     redis_tree_resize(seq->tree, block, block->count - count, block->size - size);
+    if (at->index == 0)
+        redis_tree_rekey(block);
 }
 
 /* --- changes by commands */
