@@ -103,6 +103,7 @@ static void log_clear(struct node *node, struct node_log *log, struct list *wait
         node_log_entry_free(node, log, entry, waiters);
     node_log_walks_clear(log, waiters);
     list_move_all(waiters, &log->barriers);
+    node_chunks_end(node, &log->chunks_ahead, CHUNKS_UNKNOWN);
     node_log_rows_clear(node, log, waiters);
     node_log_recovery_clear(log);
     node_log_redo_clear(log);

@@ -9,6 +9,7 @@
 #define KEY_SIZE_LIMIT (3u << 20)
 /* Bytes of a key's last row and its changes, which bound its run. That must fit into an entry. */
 #define RUN_SIZE_LIMIT (VALUE_SIZE_MAX - (64u << 10))
+#define AHEAD_SIZE (960u << 10) /* further bytes of changes while chunks are written ahead */
 #define COLD_SIZE_LIMIT (KEY_SIZE_LIMIT + (256u << 10))
 #define DIRTY_MAX 16384u    /* keys; a barrier waits for them all */
 #define ROWS_PER_ENTRY 256u /* more than it has changed keys */
@@ -27,8 +28,8 @@
 /* --- one key */
 
 /* Encodes the row of a dirty key. */
-static struct blob *checkpoint_encode(struct node *node, struct log_row *row,
-                                      struct chunk_store *chunks, uint64_t version)
+static struct blob *checkpoint_encode(struct node *node, struct log_row *row, struct slice body,
+                                      uint64_t version)
 {
     uint32_t partition = place_partition(node->place, row->key.hash_prefix);
     uint64_t collected = sync_ballot(node->sync, partition)->stamp;
@@ -45,14 +46,14 @@ static struct blob *checkpoint_encode(struct node *node, struct log_row *row,
     order.revision = row->key.now.value.stamp;
     order.time = row->key.now.time;
     node_order_date(node, &order);
-    return node_log_value_row(&row->key.now, node_log_value_body(node, &row->key.now, chunks),
-                              &order, version);
+    return node_log_value_row(&row->key.now, body, &order, version);
 }
 
 struct blob *node_log_current_row(struct node *node, struct log_row *row)
 {
     if (!row->current) {
-        row->current = checkpoint_encode(node, row, NULL, row->key.version);
+        row->current = checkpoint_encode(node, row, node_log_value_body(node, &row->key.now, NULL),
+                                         row->key.version);
         node_log_row_charge(node, row);
     }
     return row->current;
@@ -98,9 +99,30 @@ static bool checkpoint_awaits_chunks(struct node *node, struct node_log *log, st
     return true;
 }
 
-bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row *row,
-                         bool is_replaced)
+/* Watches, expiry events, quotas, the count of keys and reads of one replica all follow the stored
+ * rows. */
+static bool checkpoint_may_wait(struct node *node, const struct node_log *log)
 {
+    uint64_t growth = 4 * log_dirty_bytes(log);
+
+    return log->keys != LOG_KEYS_UNKNOWN && !node_reads_one(node, log->ns) &&
+           !node_watch_has_namespace(node, log->ns) &&
+           !(node_notify_classes(node, log->ns) & NOTIFY_EXPIRED) &&
+           node_quota_has_space(node, log->ns, growth) &&
+           !node_evict_is_behind(node, log->ns, growth);
+}
+
+/* Returns whether requests would wait for the chunks of a checkpoint, and nothing for its row. */
+static bool checkpoint_may_follow(struct node *node, const struct node_log *log)
+{
+    return node->now < log->requested_at + IDLE_US && list_is_empty(&log->barriers) &&
+           checkpoint_may_wait(node, log);
+}
+
+bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row *row,
+                         enum checkpoint_mode mode)
+{
+    bool is_replaced = mode == CHECKPOINT_REPLACED;
     struct node_task round = {.kind = TASK_ROUND,
                               .op = {.ns = log->ns, .key = log_row_name(row)},
                               .hash_prefix = row->key.hash_prefix,
@@ -110,15 +132,28 @@ bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row
                               .before = blob_slice(row->value),
                               .writer =
                                   has_run || row->last.previous.actor == 0 ? 0 : row->last.writer};
+    bool makes_chunks =
+        !row->chunks || node->value_type->encoded_size(row->key.now.open) > KEY_SIZE_LIMIT;
+    struct slice body = SLICE_NONE;
 
+    if (mode == CHECKPOINT_SOON && row->chunks && checkpoint_may_follow(node, log))
+        return true;
     if (!is_replaced && (node_tasks_active(node) >= node_tasks_max(node) / 16 * 15 ||
                          checkpoint_awaits_chunks(node, log, row, &round)))
         return false;
+    if (!is_replaced)
+        body = node_log_value_body(node, &row->key.now,
+                                   makes_chunks ? node_chunks_store(node, &round) : NULL);
+    if (mode == CHECKPOINT_SOON && round.round.chunks && checkpoint_may_follow(node, log) &&
+        node_log_write_ahead(node, log, row, &round)) {
+        node_log_row_charge(node, row);
+        return true;
+    }
     if (has_run)
         node_log_run_put(node, log, row);
     /* Garbage collection takes the version of a row for its place in the log. */
     write.row = is_replaced ? blob_take(node_log_current_row(node, row))
-                            : checkpoint_encode(node, row, node_chunks_store(node, &round),
+                            : checkpoint_encode(node, row, body,
                                                 node_log_version(node, log, row->key.version));
     write.chunks = checkpoint_detach(node, &round, write.before, blob_slice(write.row));
     effects_hold_blob(node->fx, blob_take(row->value));
@@ -138,25 +173,13 @@ bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row
 bool node_log_is_overdue(const struct node *node, const struct node_log *log,
                          const struct log_row *row)
 {
-    return node_bucket_mark(node, log->ns) == BUCKET_YES || row->changes.size > KEY_SIZE_LIMIT ||
+    return node_bucket_mark(node, log->ns) == BUCKET_YES ||
+           row->changes.size > KEY_SIZE_LIMIT + (row->chunks ? AHEAD_SIZE : 0) ||
            blob_slice(row->value).size + row->changes.size > RUN_SIZE_LIMIT ||
            node->value_type->encoded_size(row->key.now.open) > KEY_SIZE_LIMIT;
 }
 
 /* --- which keys are due */
-
-/* Watches, expiry events, quotas, the count of keys and reads of one replica all follow the stored
- * rows. */
-static bool checkpoint_may_wait(struct node *node, const struct node_log *log)
-{
-    uint64_t growth = 4 * log_dirty_bytes(log);
-
-    return log->keys != LOG_KEYS_UNKNOWN && !node_reads_one(node, log->ns) &&
-           !node_watch_has_namespace(node, log->ns) &&
-           !(node_notify_classes(node, log->ns) & NOTIFY_EXPIRED) &&
-           node_quota_has_space(node, log->ns, growth) &&
-           !node_evict_is_behind(node, log->ns, growth);
-}
 
 /* Returns whether a key has waited long enough. A row that is much larger than its changes waits
  * longer, because history retains the one that it replaces. */
@@ -233,7 +256,9 @@ static bool checkpoint_keys(struct node *node, struct node_log *log, bool scans,
             return false;
         }
         freed += row->charged;
-        if (!node_log_checkpoint(node, log, row, false))
+        if (!node_log_checkpoint(node, log, row,
+                                 excess > 0 || checkpoint_is_behind(redo, row) ? CHECKPOINT_NOW
+                                                                               : CHECKPOINT_SOON))
             return false;
         if (excess > 0)
             node_log_key_close(node, log, row);
@@ -261,11 +286,15 @@ void node_log_checkpoint_due(struct node *node, struct node_log *log)
     struct log_entry *entry = log_entry_at(&log->queue, log->queue.next);
     bool is_idle = node->now >= log->changed_at + IDLE_US;
     bool scans = node->now >= log->scan_at || (is_idle && !log->is_idle_scanned);
+    struct log_row *row;
     bool is_done;
 
     if (entry && entry->has_checkpoints) /* it is waiting for its chunks */
         return;
-    is_done = checkpoint_keys(node, log, scans, is_idle);
+    while ((row = node_log_written_ahead(log)) &&
+           node_log_checkpoint(node, log, row, CHECKPOINT_NOW))
+        ;
+    is_done = checkpoint_keys(node, log, scans, is_idle) && !row;
     redo->backlog =
         (uint32_t)instant_min(redo->backlog, redo->dirty_count + redo->unreplayed.count);
     checkpoint_release(node, log);

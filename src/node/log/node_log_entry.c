@@ -4,8 +4,6 @@
 
 #include "node_log_impl.h"
 
-#define CHUNKED_KEYS_MAX 4u /* whose chunks are written at once */
-
 struct log_entry *node_log_entry_new(struct node_log *log)
 {
     struct log_entry *entry = calloc(1, sizeof(*entry));
@@ -193,6 +191,11 @@ void node_log_entry_put(struct node *node, struct node_log *log, const struct lo
     entry->adds_data |= write->adds_data;
     if (write->chunks)
         list_push_back(&entry->chunks_new, &write->chunks->in_load);
+    if (row->chunks) {
+        list_remove(&row->chunks->in_load);
+        list_push_back(&entry->chunks_writing, &row->chunks->in_load);
+        row->chunks = NULL;
+    }
     if (put->version > log->version)
         log->version = put->version;
     node_log_entry_touch(log, entry);
@@ -201,46 +204,4 @@ void node_log_entry_put(struct node *node, struct node_log *log, const struct lo
 void node_log_await_commit(struct node *node, struct node_log *log, struct node_task *task)
 {
     list_push_back(&node_log_entry_open(node, log, 0)->waiters, &task->in_load);
-}
-
-/* --- chunks */
-
-static void log_chunk_done(struct node *node, struct node_task *child,
-                           const struct node_outcome *outcome)
-{
-    struct node_task *holder = node_chunk_done(node, child, outcome);
-
-    if (holder) {
-        node_task_go(holder, STEP_START);
-        node_logs_wake(node, node->now);
-    }
-}
-
-enum status node_log_store_chunks(struct node *node, struct log_entry *entry)
-{
-    enum status status = STATUS_OK;
-    unsigned writing = 0;
-    struct list *link;
-
-    list_each_safe (struct node_task, holder, &entry->chunks_writing, in_load) {
-        writing += holder->step == STEP_READ;
-        if (holder->step == STEP_READ)
-            continue;
-        status = status == STATUS_OK ? node_chunks_status(holder) : status;
-        list_remove(&holder->in_load);
-        list_push_back(&entry->chunks_stored, &holder->in_load);
-    }
-    while (writing++ < CHUNKED_KEYS_MAX && (link = list_pop_front(&entry->chunks_new))) {
-        struct node_task *holder = list_entry(link, struct node_task, in_load);
-
-        list_push_back(&entry->chunks_writing, link);
-        if (node_chunks_write(node, holder, log_chunk_done) != CHUNKS_PENDING) {
-            node_task_go(holder, STEP_START);
-            node_logs_wake(node, node->now);
-        }
-    }
-    list_each (struct node_task, task, &entry->chunks_stored, in_load)
-        if (status == STATUS_OK && node_chunks_are_old(node, task))
-            status = STATUS_LAYOUT;
-    return status != STATUS_OK || list_is_empty(&entry->chunks_writing) ? status : STATUS_COLD;
 }

@@ -42,6 +42,8 @@ struct log_row {
     uint64_t first_page; /* of the redo log, that may have any of them */
     instant dirty_at, changed_at;
     struct blob *current; /* the row with them, if a round has needed it */
+    /* The holder of chunks that the open value lists, and that no entry has yet, or NULL. */
+    struct node_task *chunks;
     bool is_open;
     uint16_t name_size;
     uint8_t name[];
@@ -223,6 +225,8 @@ struct node_log {
     instant requested_at, changed_at, scan_at, checkpoint_at;
     instant chunks_missed_at; /* when a checkpoint last had to wait for chunks */
     bool is_idle_scanned;
+    /* node_log_chunks.c */
+    struct list chunks_ahead; /* the holders in log_row.chunks */
     /* node_log_names.c */
     struct list walks;
     uint32_t walk_count;
@@ -347,8 +351,17 @@ void node_log_entry_put(struct node *node, struct node_log *log, const struct lo
 /* Adds a page or a retained row, and takes over the reference to its contents. */
 void node_log_entry_put_other(struct node_log *log, struct log_entry *entry, struct slice name,
                               struct blob *value);
+
+/* --- node_log_chunks.c */
+
 /* Writes the new chunks of an entry. OK: a quorum has them all. COLD: not yet. */
 enum status node_log_store_chunks(struct node *node, struct log_entry *entry);
+/* Starts to write the chunks that `round` has made for a dirty key, and sets row->chunks. False:
+ * there are none, or too many keys are being written. */
+bool node_log_write_ahead(struct node *node, struct node_log *log, struct log_row *row,
+                          struct node_task *round);
+/* Returns a key for which that has finished, or NULL. */
+struct log_row *node_log_written_ahead(const struct node_log *log);
 
 /* --- node_log_hold.c */
 
@@ -540,10 +553,14 @@ void node_log_recovery_clear(struct node_log *log);
 
 /* Returns the row that a dirty key has now, without moving entries into chunks. */
 struct blob *node_log_current_row(struct node *node, struct log_row *row);
-/* Checkpoints a dirty key. With `is_replaced`, it writes node_log_current_row, and a round's row
- * must follow. False: no task is free, or chunks are being read. */
+enum checkpoint_mode {
+    CHECKPOINT_NOW,
+    CHECKPOINT_SOON,     /* the key may stay dirty while its chunks are written ahead */
+    CHECKPOINT_REPLACED, /* writes node_log_current_row, and a round's row must follow */
+};
+/* Checkpoints a dirty key. False: no task is free, or chunks are being read. */
 bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row *row,
-                         bool is_replaced);
+                         enum checkpoint_mode mode);
 /* Returns whether a key must be checkpointed before it changes again. */
 bool node_log_is_overdue(const struct node *node, const struct node_log *log,
                          const struct log_row *row);

@@ -54,6 +54,7 @@ struct node_log *node_log_of(struct node *node, struct slice ns)
     list_init(&log->cached);
     list_init(&log->walks);
     list_init(&log->barriers);
+    list_init(&log->chunks_ahead);
     node_log_redo_clear(log);
     map_init(&log->redo.unreplayed, UINT32_MAX, node->founding.hash_seed);
     map_init(&log->rows, UINT32_MAX, node->founding.hash_seed);

@@ -103,6 +103,47 @@ TEST(test_a_change_of_a_large_collection_costs_what_it_changes)
     net_delete(log.net);
 }
 
+/* Adds 1 to scores until the chunks of "k" are being written ahead, and returns how often. */
+static unsigned increment_until_ahead(struct log_net log)
+{
+    struct op op = log_program("for i = 1, 500 do redis.call('zincrby', 'k', 1, 'top') end");
+    const struct node_log *sequencer = node_log_find(log.net->peers[log.owners[0]].node, op.ns);
+
+    for (unsigned count = 500;; count += 500) {
+        ticket given = net_ask(log.net, log.owners[0], &op);
+
+        for (; log.net->reply.ticket != given; net_run(log.net, 1))
+            if (!list_is_empty(&sequencer->chunks_ahead))
+                return count;
+        assert_in_range(count, 0, 200000);
+    }
+}
+
+TEST(test_a_busy_key_stays_dirty_until_its_chunks_are_stored)
+{
+    for (unsigned is_killed = 0; is_killed < 2; is_killed++) {
+        struct log_net log = leaderboard(true);
+        uint64_t checkpoints = counted(log.net, METRIC_LOG_CHECKPOINTS);
+        unsigned count;
+
+        log_run(log, 0, "for i = 1, 2000 do redis.call('zadd', 'k', i, 'new:' .. i) end");
+        count = increment_until_ahead(log);
+        assert_int_equal(counted(log.net, METRIC_LOG_CHECKPOINTS), checkpoints);
+        if (!is_killed) {
+            net_run(log.net, 50);
+            assert_int_equal(counted(log.net, METRIC_LOG_CHECKPOINTS), checkpoints + 1);
+            assert_int_equal(redo_of(log, 0)->dirty_count, 0);
+        }
+        net_kill(log.net, log.owners[0]);
+        assert_in_range(
+            strtol(log_run(log, 1, "return 0 + redis.call('zscore', 'k', 'top')") + 1, NULL, 10),
+            count - 500 * is_killed, count);
+        assert_string_equal(log_run(log, 1, "return #redis.call('zrange', 'k', 0, -1)"),
+                            ":5001\r\n");
+        net_delete(log.net);
+    }
+}
+
 TEST(test_distant_changes_of_a_string_cost_what_they_change)
 {
     struct log_net log = log_net(3);
