@@ -208,7 +208,9 @@ static bool misplaced_row(struct node *node, const struct store_row *row)
     if (row->full_size || store_record_open(STORE_OBJ, row->key, row->value, &body) != STATUS_OK ||
         crdt_object_decode(body, &node->object_a) != STATUS_OK)
         return true; /* of a damaged row the others have copies */
-    if (store_pending_get(node->pending, row->key) || misplaced_lacks_settings(node, row->key)) {
+    if (store_pending_get(node->pending, row->key) ||
+        node_walk_is_noted(&misplaced->walk, row->key) ||
+        misplaced_lacks_settings(node, row->key)) {
         misplaced->is_failed = true; /* a later sweep decides */
         return true;
     }
@@ -342,10 +344,22 @@ static void misplaced_free(struct node *node)
     node_walk_stop(node, &node->state.misplaced->walk);
 }
 
+/* The page that is being read may have the row as it was before. */
+static void misplaced_note_change(struct node *node, struct slice row_key)
+{
+    (void)node_walk_commit(&node->state.misplaced->walk, WALK_ALL, row_key, NULL);
+}
+
+static void misplaced_row_collected(struct node *node, const struct node_collected *row)
+{
+    misplaced_note_change(node, row->key);
+}
+
 static void misplaced_row_stored(struct node *node, const struct node_write *write,
                                  struct slice row_key, enum status status)
 {
     (void)status;
+    misplaced_note_change(node, row_key);
     if (write->ticket && !write->is_delete && node_row_is_misplaced(node, row_key))
         node_misplaced_wake(node); /* it was in flight when its namespace changed */
 }
@@ -362,6 +376,7 @@ const struct node_subsystem node_misplaced_subsystem = {.state_size = sizeof(str
                                                         .close = misplaced_free,
                                                         .timer = node_misplaced_tick,
                                                         .row_stored = misplaced_row_stored,
+                                                        .row_collected = misplaced_row_collected,
                                                         .delays_gc = misplaced_delays_gc,
                                                         .carries_row = node_misplaced_carry,
                                                         .space_changed = node_classes_changed};
