@@ -69,8 +69,8 @@ bool node_version_locate(struct slice name, uint64_t *head_hash, uint64_t *time)
 }
 
 /* Leaves only what all replicas have in common for one revision of a strong key. */
-static void version_of_strong(struct node *node, struct crdt_object *object,
-                              struct version *version)
+static void version_of_strong(struct crdt_object *object, struct version *version,
+                              uint8_t meta[META_SIZE_MAX])
 {
     SCRATCH struct crdt_order order;
 
@@ -85,7 +85,7 @@ static void version_of_strong(struct node *node, struct crdt_object *object,
     order.count = order.forgot_count = 0;
     order.forgotten = order.closed = 0;
     order.lock = order.date = (struct dot){0};
-    crdt_order_close(object, &order, order.revision, effects_alloc(node->fx, META_SIZE_MAX));
+    crdt_order_close(object, &order, order.revision, meta);
 }
 
 uint64_t node_version_gone(const struct crdt_object *object)
@@ -100,6 +100,7 @@ uint64_t node_version_gone(const struct crdt_object *object)
 bool node_version_of(struct node *node, struct slice head, struct version *version)
 {
     SCRATCH struct crdt_object object;
+    SCRATCH uint8_t meta[META_SIZE_MAX];
     struct writer out;
 
     *version = (struct version){.until = VERSION_CURRENT, .object = head};
@@ -111,7 +112,7 @@ bool node_version_of(struct node *node, struct slice head, struct version *versi
         version->gone_ms = node_version_gone(&object);
         return true;
     }
-    version_of_strong(node, &object, version);
+    version_of_strong(&object, version, meta);
     version->gone_ms = crdt_object_gone(&object);
     out = effects_writer(node->fx, crdt_object_size(&object) + 1);
     if (crdt_object_encode(&object, &out) != STATUS_OK)
