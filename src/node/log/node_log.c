@@ -469,7 +469,7 @@ static void log_round_done(struct node *node, struct node_task *driver,
         /* Checkpoints alone are no reason to depose a sequencer that has requests. */
         if (list_is_empty(&tasks) && list_is_empty(&log->waiters))
             log_clear(node, log, &tasks);
-        common.status = STATUS_LAYOUT;
+        common.status = STATUS_CONFLICT;
     } else {
         log_commit(node, log, &tasks);
         common = *outcome;
