@@ -214,13 +214,15 @@ static void run_end(struct node *node, unsigned slot)
     node->state.rollbacks->runs[slot] = NULL;
 }
 
-/* Returns whether a run reads the past after it has written. A single key does so for elements. */
+/* Returns whether a run keeps reading the past. A single key does so for its elements and chunks.
+ */
 static bool run_needs_hold(const struct rollback_run *run)
 {
     const struct rollback_key *key = run->keys[0];
 
-    return rollback_is_job(&run->op) || (!run->op.rollback.is_dry_run && key &&
-                                         (key->past.is_collection || key->present.is_collection));
+    return rollback_is_job(&run->op) ||
+           (!run->op.rollback.is_dry_run && key &&
+            (key->past.is_collection || key->present.is_collection || key->chunks.size > 0));
 }
 
 /* Sends the ops that are ready, or ends the run. It ends only when no op is in flight, so a request
