@@ -398,6 +398,7 @@ struct op_scan {
     bool is_backup;   /* it is the time of an OP_SNAPSHOT, and applies only to strong namespaces */
     bool with_absent; /* rows that were created later are included, with an empty object */
     bool is_raw;      /* it returns the heads (node_scan_is_doubt) */
+    bool omits_later; /* changes after `at` that are only in a log may be missed */
     bool has_barrier; /* an earlier request for that time has sent it, so the heads may be older
                          than this one */
 };

@@ -93,6 +93,7 @@ struct label {
 #define LOG_NAMESPACE "_log"
 #define LOG_PAGE_TAG 'J'      /* a page of a redo log is the row `namespace 0 0 J number` */
 #define LOG_PAUSE_KEY "pause" /* the key of a barrier that also pauses the sequencer */
+#define LOG_PAST_KEY "past"   /* the key of a barrier that needs only the changes up to its time */
 #define LOG_ANY_KEY "-"       /* routes a request that concerns a whole `together` namespace */
 
 #endif

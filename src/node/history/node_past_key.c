@@ -86,6 +86,7 @@ static void key_scan(struct node *node, struct node_task *task, enum stage stage
 
     past->stage = (uint8_t)stage;
     op.scan.rows = SCAN_VERSIONS;
+    op.scan.omits_later = task->op.kind == OP_GET && !past->is_closed;
     op.scan.after =
         time ? node_version_prefix(task->op.key, *time, name) : buffer_slice(&past->after);
     op.scan.limit = task->op.kind == OP_VERSIONS ? task->op.versions.limit + ROWS_FEW
@@ -114,6 +115,7 @@ static void key_close(struct node *node, struct node_task *task)
     op.kv.closes = op.at;
     op.at = 0;
     task->past->stage = STAGE_CLOSE;
+    task->past->is_closed = true;
     node_past_child(node, task, &op, key_heard, 0);
 }
 

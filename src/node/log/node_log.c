@@ -110,7 +110,7 @@ static void log_clear(struct node *node, struct node_log *log, struct list *wait
     node_log_replies_clear(log);
     log->chosen = log->proposed = NULL;
     log->queued_size = 0;
-    log->barrier_page = 0;
+    log->barrier_page = log->installed_time = 0;
     log->flush_at = log->checkpoint_at = INSTANT_NEVER;
     blob_drop(&log->next);
 }
@@ -443,6 +443,9 @@ static void log_commit(struct node *node, struct node_log *log, struct list *don
     } else {
         node_log_entry_free(node, log, entry, done);
     }
+    list_each (const struct node_task, task, done, in_load)
+        if (op_is_update(&task->op, UPDATE_BARRIER) && task->op.kv.closes > log->installed_time)
+            log->installed_time = task->op.kv.closes;
     log_retire(node, log);
 }
 

@@ -70,8 +70,8 @@ struct log_write {
 void node_log_put(struct node *node, struct node_log *log, const struct log_write *write);
 /* Makes a task wait until all changes so far are committed. */
 void node_log_await_commit(struct node *node, struct node_log *log, struct node_task *task);
-/* Makes a task wait until a majority has installed their rows. If `time` is not 0, the changes up
- * to then are enough, and later ones are dated after it. */
+/* Makes a task wait until a majority has installed their rows. If `time` is not 0, later changes
+ * are dated after it. With LOG_PAST_KEY, those later ones need not get rows. */
 void node_log_await_install(struct node *node, struct node_log *log, struct node_task *task,
                             uint64_t time);
 

@@ -220,8 +220,9 @@ struct node_log {
         instant load_at;
     } redo;
     /* node_log_checkpoint.c */
-    struct list barriers;  /* that wait; coord.next has the time and the `barrier_page` of each */
-    uint64_t barrier_page; /* the changes of those are in the pages before this */
+    struct list barriers;    /* that wait; coord.next has the time and the `barrier_page` of each */
+    uint64_t barrier_page;   /* the changes of those are in the pages before this */
+    uint64_t installed_time; /* the latest time of a barrier that has been answered */
     instant requested_at, changed_at, scan_at, checkpoint_at;
     instant chunks_missed_at; /* when a checkpoint last had to wait for chunks */
     bool is_idle_scanned;

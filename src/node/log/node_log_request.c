@@ -151,13 +151,17 @@ void node_log_await_install(struct node *node, struct node_log *log, struct node
 {
     struct log_entry *entry = node_log_entry_open(node, log, 0);
 
+    if (time != 0 && time <= log->installed_time &&
+        slice_equal(task->op.key, slice_text(LOG_PAST_KEY))) {
+        list_push_back(&entry->barriers, &task->in_load);
+        return;
+    }
     if (time > log->closed) {
         log->closed = time;
         log->version = time > log->version ? time : log->version;
         node_log_entry_touch(log, entry);
     }
     node_history_raise(node, time);
-    /* Even a listing of the past needs the later changes: it marks the keys that have any. */
     task->coord.next.stamp = log->barrier_page = log->redo.extent.next_page + 1;
     list_push_back(&log->barriers, &task->in_load);
 }

@@ -131,6 +131,7 @@ struct past {
     struct buffer rows, results, after;
     size_t at; /* in `rows` */
     uint32_t count, partition, partition_count;
+    bool is_closed;       /* the head is from a round, so it may not be in a row yet */
     uint32_t later_count; /* of a backup: rows that are newer than its snapshot */
     bool has_misdated;    /* see result_scan */
     bool is_truncated;

@@ -36,6 +36,7 @@ static void barrier_send(struct node *node, struct node_barrier *barrier,
     if (barrier->status != STATUS_OK || !barrier_is_needed(node, barrier, request, ns))
         return;
     op.kv.closes = request->closes > HISTORY_ANY_TIME ? request->closes : 0;
+    op.key = request->omits_later ? slice_text(LOG_PAST_KEY) : op.key;
     child = node_own_task(node, &op, request->deadline);
     if (!child) {
         barrier->status = STATUS_OVERLOAD;
@@ -97,6 +98,9 @@ bool node_barrier_holds(struct node *node, struct node_task *task, uint32_t from
                                       .from = from,
                                       .until = until,
                                       .closes = task->op.at,
+                                      .omits_later =
+                                          task->op.kind == OP_SCAN &&
+                                          (task->op.scan.is_backup || task->op.scan.omits_later),
                                       .deadline = task->deadline,
                                       .done = barrier_resume,
                                       .parent = task->id};

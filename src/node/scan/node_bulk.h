@@ -12,6 +12,7 @@ struct barrier_request {
     struct slice app;     /* if set, only the namespaces of this application */
     uint32_t from, until; /* a range of partitions; `until` is exclusive, or BARRIER_ALL */
     uint64_t closes;      /* later versions are dated after this time; 0: none */
+    bool omits_later;     /* the reader does not need those versions */
     instant deadline;
     node_task_done *done; /* must call node_barrier_heard */
     uint64_t parent;

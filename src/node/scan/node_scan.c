@@ -157,10 +157,11 @@ static bool scan_is_known(struct node *node, struct node_task *task)
     return node_rows_located(node, task);
 }
 
-/* Returns whether the scan waits for barriers. A degraded partition has no quorum for them. */
+/* Returns whether the scan waits for barriers. A degraded partition has no quorum for them, and a
+ * chunk does not pass through a log. */
 static bool scan_awaits_barrier(struct node *node, struct node_task *task)
 {
-    if (task->op.scan.is_degraded_only ||
+    if (task->op.scan.is_degraded_only || chunk_name_of_row(task->op.key) ||
         (task->op.consistency == CONSISTENCY_ONE && task->op.at == 0))
         return false;
     return task->op.key.size > 0

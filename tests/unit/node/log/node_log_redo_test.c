@@ -480,6 +480,50 @@ TEST(test_a_listing_has_a_key_that_is_installed_behind_it)
     net_delete(log.net);
 }
 
+TEST(test_a_rollback_of_one_large_key_suspends_the_limits_of_its_history)
+{
+    struct log_net log = leaderboard(true);
+    struct op rollback = {.kind = OP_ROLLBACK, .ns = slice_text(LOCKS), .key = slice_text("k")};
+    const struct history_policy *policy = node_policy(log.net->peers[0].node, rollback.ns);
+
+    net_run(log.net, 20);
+    rollback.at = time_now(log);
+    net_run(log.net, 20);
+    command(log.net, 1, "DEL k");
+    assert_int_equal(policy->held, 0);
+    assert_int_equal(net_do(log.net, 0, &rollback)->status, STATUS_OK);
+    assert_int_not_equal(policy->held, 0);
+    assert_string_equal(command(log.net, 2, "ZCARD k"), ":3000");
+    net_delete(log.net);
+}
+
+static void keep_chunk_name(void *name, const uint8_t *listed)
+{
+    memcpy(name, listed, CHUNK_NAME_SIZE);
+}
+
+TEST(test_later_pages_of_a_backup_and_reads_of_chunks_cause_no_checkpoint)
+{
+    struct log_net log = leaderboard(true);
+    struct op snapshot = {.kind = OP_SNAPSHOT, .snapshot = {.id = 1, .step = SNAPSHOT_OPEN}};
+    struct op page = {.kind = OP_SCAN, .scan = {.is_backup = true, .limit = 1}};
+    struct op chunk = {.kind = OP_GET, .ns = slice_text(LOCKS), .kv.past = PAST_LAST_VALUE};
+    uint8_t name[CHUNK_NAME_SIZE], row[CHUNK_ROW_MAX];
+    uint64_t checkpoints;
+
+    redis_list_chunks(strong_row(log.net, 0)->values[0].body, keep_chunk_name, name);
+    chunk.key = chunk_row(slice_text("k"), name, row);
+    page.at = net_do(log.net, 0, &snapshot)->revision;
+    page.scan.partition = node_partition_of(log.net->peers[0].node, chunk.ns, slice_text("k"));
+    assert_int_equal(net_do(log.net, 0, &page)->status, STATUS_OK);
+    command(log.net, 1, "ZINCRBY k 1 late");
+    checkpoints = counted(log.net, METRIC_LOG_CHECKPOINTS);
+    assert_int_equal(net_do(log.net, 0, &page)->status, STATUS_OK);
+    assert_int_equal(net_do(log.net, 0, &chunk)->status, STATUS_OK);
+    assert_int_equal(counted(log.net, METRIC_LOG_CHECKPOINTS), checkpoints);
+    net_delete(log.net);
+}
+
 TEST(test_a_rollback_sees_changes_after_a_listing_of_its_time)
 {
     struct log_net log = leaderboard(true);
