@@ -284,6 +284,19 @@ static void forward_again(struct node *node, struct node_task *task)
     node_task_begin(node, task);
 }
 
+/* Returns whether a notice of its sequencer may postpone the deadline of a task. */
+static bool forward_may_extend(const struct node *node, const struct node_task *task,
+                               instant deadline)
+{
+    return !task->is_cancelled && (task->kind != TASK_CLIENT || task->op.timeout_ms == 0) &&
+           task->deadline < deadline && node->now < task->started + EXTEND_US_MAX;
+}
+
+static instant forward_deadline_after(const struct node *node, instant excused_until)
+{
+    return excused_until + INSTANT_MS(node->config.request_timeout_ms);
+}
+
 /* On a slow network a change of a strong key can wait longer than one attempt for locks at a
  * healthy owner. Failing over would only start a second proposer. A sequencer is waited for as long
  * as it sends anything, because a second one would delay all keys. Returns true if the attempt
@@ -302,6 +315,10 @@ static bool forward_stays(struct node *node, struct node_task *task)
     /* Without a recent notice of the sequencer, the request or its reply may have been lost. */
     if (node->now >= task->away.sent + LAST_US_MAX && node->now >= peer->excused_until + ORDER_US)
         return false;
+    /* The request may have begun after the notice that it now waits for. */
+    if (node->now < peer->excused_until &&
+        forward_may_extend(node, task, forward_deadline_after(node, peer->excused_until)))
+        task->deadline = forward_deadline_after(node, peer->excused_until);
     task->away.turn_end = instant_min(node->now + ORDER_US / 2, task->deadline);
     heap_set(&node->timers, &task->timer.in_timers, task->away.turn_end);
     return true;
@@ -433,15 +450,14 @@ static void forward_raise_limit(struct node *node, struct node_task *task,
 void node_forward_extend(struct node *node, uint64_t sequencer, struct slice ns,
                          uint64_t excused_us)
 {
-    instant deadline = node->now + excused_us + INSTANT_MS(node->config.request_timeout_ms);
+    instant deadline = forward_deadline_after(node, node->now + excused_us);
     struct node_peer *peer = node_peer(node, sequencer);
 
     if (peer)
         peer->excused_until = node->now + excused_us;
     pool_each (struct node_task, task, &node->tasks) {
-        if (task->id == 0 || !node_task_runs(task) || task->is_cancelled ||
-            (task->kind == TASK_CLIENT && task->op.timeout_ms != 0) || task->deadline >= deadline ||
-            node->now >= task->started + EXTEND_US_MAX || !slice_equal(task->op.ns, ns))
+        if (task->id == 0 || !node_task_runs(task) || !forward_may_extend(node, task, deadline) ||
+            !slice_equal(task->op.ns, ns))
             continue;
         if (task->step == STEP_AWAY && task->away.to == sequencer)
             task->deadline = deadline;

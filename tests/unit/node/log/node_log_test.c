@@ -656,6 +656,22 @@ TEST(test_growing_stalls_of_a_sequencer_cause_no_takeover)
     net_delete(log.net);
 }
 
+TEST(test_a_write_outlasts_the_silence_that_a_frozen_sequencer_has_announced)
+{
+    struct log_net log = log_net(3);
+    struct op op = log_increments(1);
+
+    for (unsigned ms = 150; ms <= 1200; ms *= 2) {
+        log_increment(log.net, log.owners[1], 1);
+        log.net->peers[log.owners[0]].sleeps_until = log.net->now + INSTANT_MS(ms);
+        log_increment(log.net, log.owners[1], 1);
+    }
+    log_increment(log.net, log.owners[1], 1);
+    log.net->peers[log.owners[0]].sleeps_until = log.net->now + INSTANT_S(20);
+    assert_int_equal(net_do(log.net, log.owners[1], &op)->status, STATUS_OK);
+    net_delete(log.net);
+}
+
 TEST(test_slow_disks_cause_no_takeover)
 {
     struct log_net log = log_net(3);
