@@ -38,18 +38,6 @@ void node_log_read_quorum(struct node *node, struct node_task *task, enum status
         task_read(node, task, status, SLICE_NONE);
 }
 
-/* Returns whether the stored row needs no quorum. A page is written only once, and is not deleted
- * while the tail lists it. */
-static bool task_has_latest(struct node *node, const struct node_task *task, enum status status,
-                            struct slice row)
-{
-    if ((status != STATUS_OK && status != STATUS_MISSING) || node_task_is_quarantined(node, task))
-        return false;
-    return node_log_trusts(node, node_log_of_row(node, task->op.ns, task->op.key), task->hash_prefix) ||
-           (status == STATUS_OK && slice_equal(task->op.ns, slice_text(LOG_NAMESPACE)) &&
-            !node_lacks_prefix(node, task->hash_prefix) && node_log_inspect(row).has_value);
-}
-
 void node_log_loaded(struct node *node, struct node_task *task, enum status status,
                      struct slice row)
 {
@@ -57,7 +45,10 @@ void node_log_loaded(struct node *node, struct node_task *task, enum status stat
         node_log_item_loaded(node, task, status, row);
     else if (LOG_TASK(task)->purpose == LOG_LOAD_TAIL)
         node_log_tail_loaded(node, task, status, row);
-    else if (task_has_latest(node, task, status, row))
+    else if ((status == STATUS_OK || status == STATUS_MISSING) &&
+             node_log_trusts(node, node_log_of_row(node, task->op.ns, task->op.key),
+                             task->hash_prefix) &&
+             !node_task_is_quarantined(node, task))
         node_log_row_loaded(node, task, STATUS_OK, status == STATUS_OK ? row : SLICE_NONE);
     else
         node_log_read_quorum(node, task, status, row);
