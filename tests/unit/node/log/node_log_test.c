@@ -672,6 +672,33 @@ TEST(test_a_write_outlasts_the_silence_that_a_frozen_sequencer_has_announced)
     net_delete(log.net);
 }
 
+TEST(test_notices_do_not_keep_a_request_waiting_for_a_lost_reply)
+{
+    struct log_net log = log_net(3);
+    struct net_peer *sequencer = &log.net->peers[log.owners[0]];
+    struct op op = log_program("return redis.call('incr', 'once')");
+
+    log_increment(log.net, log.owners[1], 0);
+    sequencer->sleeps_until = log.net->now + INSTANT_MS(200); /* notices follow a stall */
+    log_increment(log.net, log.owners[1], 0);
+    log.net->kept.ticket = net_ask(log.net, log.owners[1], &op);
+    sequencer->is_held = log.net->peers[log.owners[2]].is_held = true;
+    net_run(log.net, 5);
+    sequencer->is_held = log.net->peers[log.owners[2]].is_held = false;
+    pool_each (struct node_task, task, &sequencer->node->tasks)
+        if (task->id != 0 && task->kind == TASK_OP)
+            task->request++;
+    for (unsigned i = 0; i < 30; i++) {
+        assert_true(i > 10 || log.net->answered[log.net->kept.ticket % NET_ANSWERS] == 0);
+        log_increment(log.net, log.owners[0], 0);
+        net_run(log.net, 100);
+    }
+    assert_int_not_equal(log.net->answered[log.net->kept.ticket % NET_ANSWERS], 0);
+    assert_int_equal(log.net->kept.status, STATUS_OK);
+    assert_int_equal(script_number(log.net, log.owners[1], "once"), 1);
+    net_delete(log.net);
+}
+
 TEST(test_slow_disks_cause_no_takeover)
 {
     struct log_net log = log_net(3);
