@@ -400,16 +400,18 @@ void node_clock_reached(struct node *node)
 bool node_clock_waits(struct node *node)
 {
     struct node_clock *clock = &node->clocks;
+    bool has_given_up = clock_gave_up(node);
 
-    if (clock->is_known || clock_gave_up(node) || node_clock_is_known(node))
+    if (clock->is_known || (!has_given_up && node_clock_is_known(node)))
         return false;
     if (clock->since == 0)
         clock->since = node->now;
-    if (node->now - clock->asked >= ASK_US) {
+    /* The questions continue, because the samples may be of clocks that were since corrected. */
+    if (node->now - clock->asked >= (has_given_up ? PATIENCE_US : ASK_US)) {
         clock->asked = node->now;
         clock_ask(node);
     }
-    return true;
+    return !has_given_up;
 }
 
 /* Once all members have reported their clocks, only an operator can end a dispute. Reads, writes
