@@ -112,11 +112,13 @@ static bool checkpoint_may_wait(struct node *node, const struct node_log *log)
            !node_evict_is_behind(node, log->ns, growth);
 }
 
-/* Returns whether requests would wait for the chunks of a checkpoint, and nothing for its row. */
-static bool checkpoint_may_follow(struct node *node, const struct node_log *log)
+/* Returns whether requests would wait for the chunks of a checkpoint, and nothing for its row. A
+ * large change is not logged at all if its row replaces it at once. */
+static bool checkpoint_may_follow(struct node *node, const struct node_log *log,
+                                  const struct log_row *row)
 {
     return node->now < log->requested_at + IDLE_US && list_is_empty(&log->barriers) &&
-           checkpoint_may_wait(node, log);
+           row->changes.size - row->logged < AHEAD_SIZE && checkpoint_may_wait(node, log);
 }
 
 bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row *row,
@@ -136,7 +138,7 @@ bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row
         !row->chunks || node->value_type->encoded_size(row->key.now.open) > KEY_SIZE_LIMIT;
     struct slice body = SLICE_NONE;
 
-    if (mode == CHECKPOINT_SOON && row->chunks && checkpoint_may_follow(node, log))
+    if (mode == CHECKPOINT_SOON && row->chunks && checkpoint_may_follow(node, log, row))
         return true;
     if (!is_replaced && (node_tasks_active(node) >= node_tasks_max(node) / 16 * 15 ||
                          checkpoint_awaits_chunks(node, log, row, &round)))
@@ -144,7 +146,7 @@ bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row
     if (!is_replaced)
         body = node_log_value_body(node, &row->key.now,
                                    makes_chunks ? node_chunks_store(node, &round) : NULL);
-    if (mode == CHECKPOINT_SOON && round.round.chunks && checkpoint_may_follow(node, log) &&
+    if (mode == CHECKPOINT_SOON && round.round.chunks && checkpoint_may_follow(node, log, row) &&
         node_log_write_ahead(node, log, row, &round)) {
         node_log_row_charge(node, row);
         return true;
