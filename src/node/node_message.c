@@ -81,7 +81,7 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
 }
 
 /* Refuses the request of a peer that a namespace lock fences. Without a reply, it would last until
- * its timeout, and delay the next lock. A forwarded operation fails over without one. */
+ * its timeout, and delay the next lock. A sequencer's notices would even extend that timeout. */
 static void message_refuse(struct node *node, uint64_t peer, uint64_t request,
                            const struct message *message)
 {
@@ -91,6 +91,10 @@ static void message_refuse(struct node *node, uint64_t peer, uint64_t request,
         no = (struct message){.kind = MESSAGE_OBJ, .obj.status = STATUS_NOT_READY};
     else if (message->kind == MESSAGE_PUT_OBJ && request != 0)
         no = (struct message){.kind = MESSAGE_PUT_ACK, .put_ack.status = STATUS_NOT_READY};
+    else if (message->kind == MESSAGE_OP && node_space_is_together(node, message->op.ns))
+        no = (struct message){
+            .kind = MESSAGE_OP_REPLY,
+            .op_reply = {.status = STATUS_NOT_READY, .outcome = OUTCOME_NOT_STORED}};
     else if (message->kind == MESSAGE_LIST)
         no = (struct message){.kind = MESSAGE_ROWS, .rows.status = STATUS_NOT_READY};
     else if (message->kind == MESSAGE_SCAN)

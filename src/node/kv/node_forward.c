@@ -225,7 +225,7 @@ bool node_forward_returns(struct node *node, const struct node_task *task)
  * but its id lets it take effect only once. */
 static void forward_restart(struct node *node, struct node_task *task)
 {
-    task->coord.is_sent |= node_op_is_write(&task->op) && task->away.tries > task->away.declines;
+    task->coord.is_sent |= task->away.tries > task->away.declines;
     task->away.tries = task->away.declines = 0;
     node_task_pause(node, task);
 }
@@ -335,28 +335,15 @@ bool node_forward_note_silence(struct node *node, const struct node_task *task)
     return true;
 }
 
-/* Returns whether a request should go again to a sequencer that is alive, and recognizes a copy. A
- * link may have lost it or its reply, or a namespace lock may have dropped it. Notices would keep
- * it waiting, so it is sent again after the default timeout, and then at doubling intervals. */
-static bool forward_may_be_lost(struct node *node, const struct node_task *task)
-{
-    const struct op *op = &task->op;
-    uint64_t patience = INSTANT_MS(node->config.request_timeout_ms) + task->away.sent -
-                        task->started + 2 * node_transfer_us(op->kv.body.size);
-
-    if (node_op_is_direct(op) && node_peer(node, task->away.to)->relinked_at > task->away.sent)
-        return true;
-    return op->timeout_ms == 0 && node_op_needs_log(node, op) && node_idempotency_may_repeat(op) &&
-           node->now >= task->away.sent + patience;
-}
-
 void node_forward_expired(struct node *node, struct node_task *task)
 {
     uint64_t id8 = task->away.to;
     bool is_news;
 
     if (task->away.early || forward_stays(node, task)) {
-        if (task->away.early || forward_may_be_lost(node, task)) {
+        /* A sequencer that is alive still has the reply that a link may have lost. */
+        if (task->away.early ||
+            (node_op_is_direct(&task->op) && node_peer(node, id8)->relinked_at > task->away.sent)) {
             node_away_failed(node, task);
             forward_restart(node, task);
         }

@@ -559,6 +559,33 @@ TEST(test_an_owner_that_a_lock_excludes_passes_its_requests_on)
 }
 
 /* The lock is hidden from the first owner, as if its polls were slow. */
+TEST(test_notices_do_not_keep_the_request_of_an_excluded_peer_waiting)
+{
+    struct log_net log = log_net(3);
+    struct op lock = {.kind = OP_NSLOCK, .nslock.names = slice_text(LOCKS)};
+    struct op barrier = {
+        .kind = OP_UPDATE, .kv.update = UPDATE_BARRIER, .is_brief = true, .ns = slice_text(LOCKS)};
+    struct op write = log_increments(0);
+    ticket given;
+
+    log.net->peers[log.owners[2]].sleeps_until = log.net->now + INSTANT_S(11);
+    net_run(log.net, 10000);
+    assert_int_equal(net_do(log.net, log.owners[0], &lock)->status, STATUS_OK);
+    barrier.lock = log.net->reply.lock;
+    assert_int_equal(net_do(log.net, log.owners[0], &barrier)->status, STATUS_OK);
+    log.net->peers[log.owners[2]].sleeps_until = 0;
+    given = net_ask(log.net, log.owners[2], &write);
+    for (unsigned i = 0; log.net->reply.ticket != given; i++) {
+        struct node *entry = log.net->peers[log.owners[2]].node;
+
+        assert_in_range(i, 0, 50);
+        node_forward_extend(entry, log.net->peers[log.owners[0]].node->self, write.ns,
+                            INSTANT_S(1));
+        net_run(log.net, 100);
+    }
+    net_delete(log.net);
+}
+
 TEST(test_an_excluded_owner_does_not_keep_outbidding_the_sequencer_that_needs_it)
 {
     struct log_net log = log_net(3);
@@ -669,33 +696,6 @@ TEST(test_a_write_outlasts_the_silence_that_a_frozen_sequencer_has_announced)
     log_increment(log.net, log.owners[1], 1);
     log.net->peers[log.owners[0]].sleeps_until = log.net->now + INSTANT_S(20);
     assert_int_equal(net_do(log.net, log.owners[1], &op)->status, STATUS_OK);
-    net_delete(log.net);
-}
-
-TEST(test_notices_do_not_keep_a_request_waiting_for_a_lost_reply)
-{
-    struct log_net log = log_net(3);
-    struct net_peer *sequencer = &log.net->peers[log.owners[0]];
-    struct op op = log_program("return redis.call('incr', 'once')");
-
-    log_increment(log.net, log.owners[1], 0);
-    sequencer->sleeps_until = log.net->now + INSTANT_MS(200); /* notices follow a stall */
-    log_increment(log.net, log.owners[1], 0);
-    log.net->kept.ticket = net_ask(log.net, log.owners[1], &op);
-    sequencer->is_held = log.net->peers[log.owners[2]].is_held = true;
-    net_run(log.net, 5);
-    sequencer->is_held = log.net->peers[log.owners[2]].is_held = false;
-    pool_each (struct node_task, task, &sequencer->node->tasks)
-        if (task->id != 0 && task->kind == TASK_OP)
-            task->request++;
-    for (unsigned i = 0; i < 30; i++) {
-        assert_true(i > 10 || log.net->answered[log.net->kept.ticket % NET_ANSWERS] == 0);
-        log_increment(log.net, log.owners[0], 0);
-        net_run(log.net, 100);
-    }
-    assert_int_not_equal(log.net->answered[log.net->kept.ticket % NET_ANSWERS], 0);
-    assert_int_equal(log.net->kept.status, STATUS_OK);
-    assert_int_equal(script_number(log.net, log.owners[1], "once"), 1);
     net_delete(log.net);
 }
 
