@@ -160,6 +160,12 @@ static void follow(const char *path)
     char script[SCRATCH_SIZE + 8];
     const char *const arguments[] = {"bash", script, NULL};
 
+    for (size_t i = 0; i < 2; i++) {
+        do /* The scripts use the first ports of each thousand above their base. */
+            app_ports[i] = proc_port();
+        while (app_ports[i] >= scripts_port(17000) &&
+               (app_ports[i] - scripts_port(17000)) % 1000 <= PEERS + 1);
+    }
     snprintf(script, sizeof(script), "%s/page", home);
     assert_true(page_script(path, script) > 0);
     if (scripts_run(arguments, SECONDS, said, sizeof(said)) != 0)
@@ -174,12 +180,6 @@ FIXTURE(set_up)
     FILE *file;
 
     scripts_begin(home, PEERS);
-    for (size_t i = 0; i < 2; i++) {
-        do /* The scripts use the first ports of each thousand above their base. */
-            app_ports[i] = proc_port();
-        while (app_ports[i] >= scripts_port(17000) &&
-               (app_ports[i] - scripts_port(17000)) % 1000 <= PEERS + 1);
-    }
     snprintf(path, sizeof(path), "%s/apt-cache", home);
     file = fopen(path, "w");
     assert_non_null(file);
