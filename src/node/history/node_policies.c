@@ -451,9 +451,9 @@ static bool policy_is_early(const struct node *node, const struct history_policy
 {
     uint64_t ms = crdt_stamp_ms(policy->horizon);
 
-    return ms > node->wall_ms + (node->history.on_count > policy_count_backups(node)
-                                     ? HISTORY_AHEAD_MS
-                                     : BACKUP_AHEAD_MS);
+    return ms > (node->history.on_count > policy_count_backups(node)
+                     ? node_history_now_ms(node)
+                     : node->wall_ms + BACKUP_AHEAD_MS);
 }
 
 /* The policy of a backup is named after its id. Its horizon is the time of the snapshot. */

@@ -86,17 +86,21 @@ static uint32_t clock_voters(const struct node *node)
     return listed > node->clocks.count ? listed : node->clocks.count + 1;
 }
 
-/* Forgets the clocks of peers that are dead or have left, which could outvote the live ones. */
+/* Forgets the clocks of peers that are dead or have left, which could outvote the live ones, and
+ * finds the lead of the fastest remaining one. */
 static void clock_prune(struct node *node)
 {
     struct node_clock *clock = &node->clocks;
 
+    clock->lead_ms = 0;
     for (uint32_t i = clock->count; i-- > 0;) {
         const struct place_record *record = place_find(node->place, clock->heard[i].id8);
 
         if (node_rank(node, clock->heard[i].id8) >= RANK_DEAD ||
             (record && (record->state == PLACE_OUT || record->state == PLACE_GONE)))
             clock->heard[i] = clock->heard[--clock->count];
+        else if (clock->heard[i].lead_ms > clock->lead_ms)
+            clock->lead_ms = clock->heard[i].lead_ms;
     }
 }
 
@@ -322,6 +326,8 @@ void node_clock_heard(struct node *node, const struct swim_from *sender,
         place = &clock->heard[clock->count++];
     *place = (struct node_clock_heard){
         .id8 = from, .began = (int64_t)ack->wall - then, .at = node->now, .voters = ack->voters};
+    if (clock->is_known && ack->agreed > node->wall_ms && ack->agreed < node->wall_ms + AGREE_MS)
+        place->lead_ms = (uint16_t)(ack->agreed - node->wall_ms);
     if (clock->is_known || clock->contested) {
         bool has_majority = clock_compare(node, NULL);
 

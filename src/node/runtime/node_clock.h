@@ -14,7 +14,8 @@ struct node_clock_heard {
     uint64_t id8;
     int64_t began;
     instant at;
-    uint8_t voters; /* the number of members that it reported */
+    uint16_t lead_ms; /* by at least this much its time was ahead of this peer's, up to a second */
+    uint8_t voters;   /* the number of members that it reported */
 };
 
 struct node_clock {
@@ -28,6 +29,7 @@ struct node_clock {
     int64_t ahead_ms; /* our wall clock is so far ahead of them; 0: it is right */
     struct node_clock_heard heard[NODE_CLOCKS_MAX];
     uint32_t count;
+    uint16_t lead_ms;     /* the largest one of `heard` */
     uint16_t rewinds;     /* how often the HLC was set back (node_rewind.c) */
     uint64_t rewound;     /* the highest timestamp from which it was, or 0 */
     instant jumped;       /* when the samples were last discarded; older answers are ignored */

@@ -473,7 +473,9 @@ void node_order_date(const struct node *node, struct crdt_order *order);
 /* Returns a time after every write that the peers had dated when they last sent a message, except
  * those with a far time. */
 uint64_t node_history_latest(struct node *node);
-/* Gives a new write of an eventual key the time of the wall clock, if its stamp is ahead of that.
+/* Returns the time of the fastest clock in the cluster that counts as right. */
+uint64_t node_history_now_ms(const struct node *node);
+/* Gives a new write of an eventual key that time, if its stamp is ahead of it.
  * `before` is the time of the row that it has replaced. It fails like a merge. */
 enum status node_history_date(const struct node *node, struct slice ns, struct crdt_object *object,
                               uint64_t before) MUST_USE;

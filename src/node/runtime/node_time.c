@@ -14,6 +14,11 @@ bool node_history_is_far(const struct node *node, uint64_t time)
     return time_is_ahead(node, time, FAR_MS);
 }
 
+uint64_t node_history_now_ms(const struct node *node)
+{
+    return node->wall_ms + node->clocks.lead_ms;
+}
+
 void node_observe(struct node *node, uint64_t stamp)
 {
     if (!node_history_is_far(node, stamp))
@@ -47,13 +52,13 @@ uint64_t node_history_floor(const struct node *node, struct slice ns)
                                                                                    : floor;
 }
 
-/* The HLC orders a client's successive writes, but it may run ahead of the wall clock. */
+/* The HLC orders a client's successive writes, but a restart moves it ahead of all wall clocks. */
 uint64_t node_history_next_time(struct node *node, struct slice ns, uint64_t after)
 {
     uint64_t time = node_stamp(node), floor = node_history_floor(node, ns);
 
-    if (time_is_ahead(node, time, HISTORY_AHEAD_MS))
-        time = crdt_stamp_of(node->wall_ms);
+    if (crdt_stamp_ms(time) > node_history_now_ms(node))
+        time = crdt_stamp_of(node_history_now_ms(node));
     after = after > floor ? after : floor;
     return time > after ? time : after + 1;
 }
@@ -63,7 +68,7 @@ uint64_t node_history_next_time(struct node *node, struct slice ns, uint64_t aft
 enum status node_history_date(const struct node *node, struct slice ns, struct crdt_object *object,
                               uint64_t before)
 {
-    uint64_t time = crdt_stamp_of(node->wall_ms), stamp, floor;
+    uint64_t time = crdt_stamp_of(node_history_now_ms(node)), stamp, floor;
     const struct history_policy *own;
     enum status status;
 
@@ -74,7 +79,7 @@ enum status node_history_date(const struct node *node, struct slice ns, struct c
     if (own && time_is_ahead(node, own->read, 2 * HISTORY_AHEAD_MS)) /* the clocks went back */
         return crdt_object_note_time(object, (before > own->read ? before : own->read) + 1 +
                                                  crdt_etag(node->actor, stamp) % 1024);
-    if (!time_is_ahead(node, stamp, HISTORY_AHEAD_MS))
+    if (crdt_stamp_ms(stamp) <= node_history_now_ms(node))
         return STATUS_OK;
     if (before > time && !node_history_is_far(node, before))
         time = before;
