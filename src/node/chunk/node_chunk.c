@@ -441,28 +441,36 @@ static bool cache_awaits(const struct chunk_entry *slot, const uint8_t *name)
     return !slot->bytes && memcmp(slot->name, name, CHUNK_NAME_SIZE) == 0;
 }
 
+/* A chunk never changes, so any copy will do. A quorum is asked only if the first has none. */
 static void chunk_prefetched(struct node *node, struct node_task *child,
                              const struct node_outcome *outcome)
 {
-    struct chunk_entry *slot = cache_slot(node, child->op.kv.body.data);
+    const uint8_t *name = child->op.kv.body.data;
+    struct chunk_entry *slot = cache_slot(node, name);
+    struct op again = child->op;
     struct slice body;
 
+    again.consistency = CONSISTENCY_QUORUM;
     if (outcome->status == STATUS_OK && chunk_decode(outcome->object, &body)) {
         struct blob *bytes = blob_keep(body);
 
-        cache_put(node, child->op.kv.body.data, bytes);
+        cache_put(node, name, bytes);
         blob_drop(&bytes);
-    } else if (cache_awaits(slot, child->op.kv.body.data)) {
+    } else if (cache_awaits(slot, name) &&
+               (child->op.consistency == CONSISTENCY_QUORUM ||
+                !chunk_start(node, &again, child->hash_prefix, chunk_prefetched))) {
         *slot = (struct chunk_entry){};
     }
     node_task_end(node, child);
 }
 
-void node_chunk_prefetch(struct node *node, struct slice ns, struct slice key, const uint8_t *name)
+/* Starts to read a chunk, so that node_chunk_get will find it. */
+static void chunk_prefetch(struct node *node, struct slice ns, struct slice key,
+                           const uint8_t *name)
 {
     struct chunk_entry *slot = cache_slot(node, name);
     uint8_t row[CHUNK_ROW_MAX];
-    struct op op = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .is_brief = true, .ns = ns};
+    struct op op = {.kind = OP_GET, .consistency = CONSISTENCY_ONE, .is_brief = true, .ns = ns};
 
     if (cache_awaits(slot, name))
         return;
@@ -482,7 +490,7 @@ void node_chunks_prefetch(struct node *node, const struct node_task *round)
         if (chunks->all[i].state != CHUNK_MISSING)
             chunks->all[kept++] = chunks->all[i];
         else if (i - kept < CHUNKS_IN_FLIGHT)
-            node_chunk_prefetch(node, round->op.ns, round->op.key, chunks->all[i].name);
+            chunk_prefetch(node, round->op.ns, round->op.key, chunks->all[i].name);
     if (chunks)
         chunks->count = kept;
 }

@@ -63,7 +63,7 @@ bool node_chunks_detach(struct node *node, struct node_task *round, struct node_
  * The second starts to write the new ones, and keeps only their names. */
 enum status node_chunks_backlog(const struct node_task *holder, uint32_t most);
 void node_chunks_send(struct node *node, struct node_task *holder);
-/* Starts to read the chunks that the value type has missed, as node_chunk_prefetch does. The round
+/* Starts to read the chunks that the value type has missed, for node_chunk_get. The round
  * looks for them again when it next needs them. */
 void node_chunks_prefetch(struct node *node, const struct node_task *round);
 /* Ends and frees the holders in a list. */
@@ -77,8 +77,6 @@ uint32_t node_chunks_inline_max(const struct node *node);
 /* Returns a reference to a chunk, or NULL if it is not in this peer's memory. */
 struct blob *node_chunk_get(struct node *node, uint64_t hash_prefix, struct slice ns,
                             struct slice key, const uint8_t *name);
-/* Starts to read a chunk, so that node_chunk_get will find it. */
-void node_chunk_prefetch(struct node *node, struct slice ns, struct slice key, const uint8_t *name);
 /* The chunks that a root lists, as a hash set that lasts for this step. */
 struct chunk_names {
     const uint8_t **slots; /* NULL while the names are being counted */

@@ -256,7 +256,7 @@ static bool direct_wants_pause(const struct direct *direct, enum status status)
     if (status != STATUS_COLD || direct->is_void)
         return status == STATUS_INCOMPLETE;
     if (direct->lacking)
-        return direct->has_paused || direct->suspension.has_job;
+        return node_direct_is_long(direct);
     return direct->is_storing ||
            (node_direct_is_long(direct) && !direct->blocked && !direct->is_asking);
 }

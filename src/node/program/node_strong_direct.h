@@ -63,7 +63,8 @@ struct direct {
 
 #define VOID_RUNS_MAX 6u /* they may take an expensive branch, and find only one row each */
 
-/* Returns whether a request waits for a row without giving up the work that it has done. */
+/* Returns whether a request waits for a row or a chunk without giving up the work that it has done.
+ */
 static inline bool node_direct_is_long(const struct direct *direct)
 {
     return direct->has_paused || direct->suspension.has_job ||

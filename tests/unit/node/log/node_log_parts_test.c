@@ -11,6 +11,18 @@ static struct node_log *log_at(struct log_net log, unsigned rank)
     return node_log_find(log.net->peers[log.owners[rank]].node, slice_text(LOCKS));
 }
 
+/* Kills the sequencer, and restarts the other owners with empty caches. */
+static void restart_cold(struct log_net log)
+{
+    net_kill(log.net, log.owners[0]);
+    for (unsigned rank = 1; rank < 3; rank++) {
+        net_kill(log.net, log.owners[rank]);
+        net_boot(log.net, log.owners[rank]);
+        log.net->peers[log.owners[rank]].is_cold = true;
+    }
+    net_run(log.net, 10000);
+}
+
 TEST(test_a_split_request_is_whole_or_absent_after_a_crash_at_any_moment)
 {
     unsigned whole = 0, abandoned = 0;
@@ -78,13 +90,7 @@ TEST(test_scattered_changes_are_replayed_without_their_chunks)
         assert_true(ms < NET_FOREVER);
         net_run(log.net, 1);
     }
-    net_kill(log.net, log.owners[0]);
-    for (unsigned rank = 1; rank < 3; rank++) {
-        net_kill(log.net, log.owners[rank]);
-        net_boot(log.net, log.owners[rank]);
-        log.net->peers[log.owners[rank]].is_cold = true;
-    }
-    net_run(log.net, 10000);
+    restart_cold(log);
     assert_string_equal(log_run(log, 1, "return redis.call('scard', 's')"), ":600000\r\n");
     assert_int_equal(log_barrier(log.net, log.owners[1]), 901);
     assert_int_not_equal(log_at(log, 1)->chunks_missed_at, 0);
@@ -107,18 +113,29 @@ TEST(test_changes_among_cold_chunks_do_not_each_become_a_chunk)
     (void)log_run(log, 0, ADD("0"));
     (void)log_barrier(log.net, 0);
     (void)log_run(log, 0, ADD("1"));
-    net_kill(log.net, log.owners[0]);
-    for (unsigned rank = 1; rank < 3; rank++) {
-        net_kill(log.net, log.owners[rank]);
-        net_boot(log.net, log.owners[rank]);
-        log.net->peers[log.owners[rank]].is_cold = true;
-    }
-    net_run(log.net, 10000);
+    restart_cold(log);
     assert_int_equal(log_barrier(log.net, log.owners[1]), 1);
     net_run(log.net, 1000);
     redis_list_chunks(strong_row(log.net, log.owners[1])->values[0].body, count_chunk, &chunks);
     assert_in_range(chunks, 1, 100);
     assert_string_equal(log_run(log, 1, "return redis.call('zcard', 'k')"), ":8000\r\n");
+    net_delete(log.net);
+}
+
+TEST(test_a_request_that_meets_many_cold_chunks_stays_at_the_sequencer)
+{
+    struct log_net log = log_net(3);
+
+    (void)log_run(log, 0,
+                  "for i = 1, 4000 do redis.call('rpush', 'k' .. i % 100, ('x'):rep(1000)) end");
+    (void)log_barrier(log.net, 0);
+    restart_cold(log);
+    (void)log_run(log, 1, "for i = 0, 99 do redis.call('llen', 'k' .. i) end");
+    assert_string_equal(
+        log_run(log, 1,
+                "local n = 0 for i = 0, 99 do n = n + #redis.call('lindex', 'k' .. i, 0) end "
+                "return n"),
+        ":100000\r\n");
     net_delete(log.net);
 }
 
