@@ -416,6 +416,14 @@ static bool log_is_behind(const struct node *node, const struct node_log *log,
                list_entry(entry->waiters.next, struct node_task, in_load)->started + LATE_US;
 }
 
+static void log_finish_barriers(struct node_log *log, struct log_entry *entry, struct list *done)
+{
+    list_each (const struct node_task, task, &entry->barriers, in_load)
+        if (task->op.kv.closes > log->installed_time)
+            log->installed_time = task->op.kv.closes;
+    list_move_all(done, &entry->barriers);
+}
+
 /* Advances the entries, and moves the tasks that are finished to `done`. */
 static void log_commit(struct node *node, struct node_log *log, struct list *done)
 {
@@ -425,7 +433,7 @@ static void log_commit(struct node *node, struct node_log *log, struct list *don
     if (log->next && node_log_tail_decode(blob_slice(log->next), &tail))
         log_note_tail(node, log, &tail);
     if (log->next && log->chosen) {
-        list_move_all(done, &log->chosen->barriers);
+        log_finish_barriers(log, log->chosen, done);
         list_push_back(&log->installed, &log->chosen->in_log);
         log->chosen = NULL;
     }
@@ -440,12 +448,10 @@ static void log_commit(struct node *node, struct node_log *log, struct list *don
         node_chunks_end(node, &entry->chunks_stored, CHUNKS_CHOSEN);
         if (!list_is_empty(&entry->barriers))
             log->flush_at = node->now;
-    } else {
+    } else if (entry) {
+        log_finish_barriers(log, entry, done);
         node_log_entry_free(node, log, entry, done);
     }
-    list_each (const struct node_task, task, done, in_load)
-        if (op_is_update(&task->op, UPDATE_BARRIER) && task->op.kv.closes > log->installed_time)
-            log->installed_time = task->op.kv.closes;
     log_retire(node, log);
 }
 

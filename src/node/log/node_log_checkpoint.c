@@ -10,6 +10,8 @@
 /* Bytes of a key's last row and its changes, which bound its run. That must fit into an entry. */
 #define RUN_SIZE_LIMIT (VALUE_SIZE_MAX - (64u << 10))
 #define AHEAD_SIZE (960u << 10) /* further bytes of changes while chunks are written ahead */
+/* Bytes of a change that would be written twice if its row did not replace it at once. */
+#define LARGE_CHANGE_SIZE (960u << 10)
 #define COLD_SIZE_LIMIT (KEY_SIZE_LIMIT + (256u << 10))
 #define DIRTY_MAX 16384u    /* keys; a barrier waits for them all */
 #define ROWS_PER_ENTRY 256u /* more than it has changed keys */
@@ -112,63 +114,100 @@ static bool checkpoint_may_wait(struct node *node, const struct node_log *log)
            !node_evict_is_behind(node, log->ns, growth);
 }
 
-/* Returns whether requests would wait for the chunks of a checkpoint, and nothing for its row. A
- * large change is not logged at all if its row replaces it at once. */
-static bool checkpoint_may_follow(struct node *node, const struct node_log *log,
-                                  const struct log_row *row)
+static struct node_task checkpoint_round(const struct node_log *log, const struct log_row *row)
 {
-    return node->now < log->requested_at + IDLE_US && list_is_empty(&log->barriers) &&
-           row->changes.size - row->logged < AHEAD_SIZE && checkpoint_may_wait(node, log);
-}
-
-bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row *row,
-                         enum checkpoint_mode mode)
-{
-    bool is_replaced = mode == CHECKPOINT_REPLACED;
-    struct node_task round = {.kind = TASK_ROUND,
+    return (struct node_task){.kind = TASK_ROUND,
                               .op = {.ns = log->ns, .key = log_row_name(row)},
                               .hash_prefix = row->key.hash_prefix,
                               .may_use_reserve = true};
+}
+
+/* Encodes the value of a key. `round` gets its new chunks. False: that is not possible yet. */
+static bool checkpoint_body(struct node *node, struct node_log *log, struct log_row *row,
+                            struct node_task *round, struct slice *body)
+{
+    bool makes_chunks =
+        !row->chunks || node->value_type->encoded_size(row->key.now.open) > KEY_SIZE_LIMIT;
+
+    if (node_tasks_active(node) >= node_tasks_max(node) / 16 * 15 ||
+        checkpoint_awaits_chunks(node, log, row, round))
+        return false;
+    *body = node_log_value_body(node, &row->key.now,
+                                makes_chunks ? node_chunks_store(node, round) : NULL);
+    return true;
+}
+
+/* Adds the history of a key and its row to an entry. Without `body`, that is its current row. */
+static void checkpoint_put(struct node *node, struct node_log *log, struct log_row *row,
+                           struct node_task *round, const struct slice *body)
+{
     bool has_run = row->last.start >= row->last.first_end;
-    struct log_write write = {.key = round.op.key,
+    struct log_write write = {.key = round->op.key,
                               .before = blob_slice(row->value),
                               .writer =
                                   has_run || row->last.previous.actor == 0 ? 0 : row->last.writer};
-    bool makes_chunks =
-        !row->chunks || node->value_type->encoded_size(row->key.now.open) > KEY_SIZE_LIMIT;
-    struct slice body = SLICE_NONE;
+    uint64_t version = row->key.version;
 
-    if (mode == CHECKPOINT_SOON && row->chunks && checkpoint_may_follow(node, log, row))
-        return true;
-    if (!is_replaced && (node_tasks_active(node) >= node_tasks_max(node) / 16 * 15 ||
-                         checkpoint_awaits_chunks(node, log, row, &round)))
-        return false;
-    if (!is_replaced)
-        body = node_log_value_body(node, &row->key.now,
-                                   makes_chunks ? node_chunks_store(node, &round) : NULL);
-    if (mode == CHECKPOINT_SOON && round.round.chunks && checkpoint_may_follow(node, log, row) &&
-        node_log_write_ahead(node, log, row, &round)) {
-        node_log_row_charge(node, row);
-        return true;
-    }
     if (has_run)
         node_log_run_put(node, log, row);
-    /* Garbage collection takes the version of a row for its place in the log. */
-    write.row = is_replaced ? blob_take(node_log_current_row(node, row))
-                            : checkpoint_encode(node, row, body,
-                                                node_log_version(node, log, row->key.version));
-    write.chunks = checkpoint_detach(node, &round, write.before, blob_slice(write.row));
+    if (body) /* garbage collection takes the version of a row for its place in the log */
+        version = node_log_version(node, log, version);
+    write.row = body ? checkpoint_encode(node, row, *body, version)
+                     : blob_take(node_log_current_row(node, row));
+    write.chunks = checkpoint_detach(node, round, write.before, blob_slice(write.row));
     effects_hold_blob(node->fx, blob_take(row->value));
     node_log_entry_put(node, log, &write, row->key.now.time != 0);
     if (row->logged > 0)
         node_log_redo_put(log, &(struct log_record){RECORD_CHECKPOINT, write.key, SLICE_NONE});
     node_log_key_clean(node, log, row);
-    row->key.version = is_replaced ? row->key.version : log->version;
+    row->key.version = version;
     row->key.closed = 0;
     blob_drop(&write.row);
     node_log_row_charge(node, row);
     metric_add(&node->metrics, METRIC_LOG_CHECKPOINTS, 1);
+}
+
+bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row *row)
+{
+    struct node_task round = checkpoint_round(log, row);
+    struct slice body;
+
+    if (!checkpoint_body(node, log, row, &round, &body))
+        return false;
+    checkpoint_put(node, log, row, &round, &body);
     return true;
+}
+
+/* Returns whether requests would wait for the chunks of a checkpoint, and nothing for its row. */
+static bool checkpoint_may_follow(struct node *node, const struct node_log *log,
+                                  const struct log_row *row)
+{
+    return node->now < log->requested_at + IDLE_US && list_is_empty(&log->barriers) &&
+           row->changes.size - row->logged < LARGE_CHANGE_SIZE && checkpoint_may_wait(node, log);
+}
+
+bool node_log_checkpoint_soon(struct node *node, struct node_log *log, struct log_row *row)
+{
+    struct node_task round = checkpoint_round(log, row);
+    struct slice body;
+
+    if (row->chunks)
+        return checkpoint_may_follow(node, log, row) || node_log_checkpoint(node, log, row);
+    if (!checkpoint_body(node, log, row, &round, &body))
+        return false;
+    if (round.round.chunks && checkpoint_may_follow(node, log, row) &&
+        node_log_write_ahead(node, log, row, &round))
+        node_log_row_charge(node, row);
+    else
+        checkpoint_put(node, log, row, &round, &body);
+    return true;
+}
+
+void node_log_checkpoint_current(struct node *node, struct node_log *log, struct log_row *row)
+{
+    struct node_task round = checkpoint_round(log, row);
+
+    checkpoint_put(node, log, row, &round, NULL);
 }
 
 /* S3 erases single versions, so each version in a bucket needs a row of its own. */
@@ -258,9 +297,9 @@ static bool checkpoint_keys(struct node *node, struct node_log *log, bool scans,
             return false;
         }
         freed += row->charged;
-        if (!node_log_checkpoint(node, log, row,
-                                 excess > 0 || checkpoint_is_behind(redo, row) ? CHECKPOINT_NOW
-                                                                               : CHECKPOINT_SOON))
+        if (excess > 0 || checkpoint_is_behind(redo, row)
+                ? !node_log_checkpoint(node, log, row)
+                : !node_log_checkpoint_soon(node, log, row))
             return false;
         if (excess > 0)
             node_log_key_close(node, log, row);
@@ -293,8 +332,7 @@ void node_log_checkpoint_due(struct node *node, struct node_log *log)
 
     if (entry && entry->has_checkpoints) /* it is waiting for its chunks */
         return;
-    while ((row = node_log_written_ahead(log)) &&
-           node_log_checkpoint(node, log, row, CHECKPOINT_NOW))
+    while ((row = node_log_written_ahead(log)) && node_log_checkpoint(node, log, row))
         ;
     is_done = checkpoint_keys(node, log, scans, is_idle) && !row;
     redo->backlog =

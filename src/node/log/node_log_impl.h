@@ -554,14 +554,12 @@ void node_log_recovery_clear(struct node_log *log);
 
 /* Returns the row that a dirty key has now, without moving entries into chunks. */
 struct blob *node_log_current_row(struct node *node, struct log_row *row);
-enum checkpoint_mode {
-    CHECKPOINT_NOW,
-    CHECKPOINT_SOON,     /* the key may stay dirty while its chunks are written ahead */
-    CHECKPOINT_REPLACED, /* writes node_log_current_row, and a round's row must follow */
-};
 /* Checkpoints a dirty key. False: no task is free, or chunks are being read. */
-bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row *row,
-                         enum checkpoint_mode mode);
+bool node_log_checkpoint(struct node *node, struct node_log *log, struct log_row *row);
+/* The same, except that the key may stay dirty while its chunks are written ahead. */
+bool node_log_checkpoint_soon(struct node *node, struct node_log *log, struct log_row *row);
+/* Checkpoints node_log_current_row, which the row of a round must then replace. */
+void node_log_checkpoint_current(struct node *node, struct node_log *log, struct log_row *row);
 /* Returns whether a key must be checkpointed before it changes again. */
 bool node_log_is_overdue(const struct node *node, const struct node_log *log,
                          const struct log_row *row);

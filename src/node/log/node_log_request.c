@@ -19,7 +19,7 @@ struct log_key *node_log_open(struct node *node, struct node_log *log, struct sl
     struct log_row *row = node_log_row(node, log, name);
 
     if (!row || (log_row_is_dirty(row) && node_log_is_overdue(node, log, row) &&
-                 !node_log_checkpoint(node, log, row, CHECKPOINT_NOW)))
+                 !node_log_checkpoint(node, log, row)))
         return NULL;
     node_log_key_open(row);
     if (row->key.now.value.kind == CRDT_VALUE &&
@@ -94,7 +94,7 @@ bool node_log_commit(struct node *node, struct node_log *log, const struct log_c
         struct log_row *row = key_row(commit->updates[i].key);
 
         if (key_is_rewritten(row, changes[i]) || node_log_is_overdue(node, log, row))
-            (void)node_log_checkpoint(node, log, row, CHECKPOINT_SOON); /* or before its next use */
+            (void)node_log_checkpoint_soon(node, log, row); /* or before its next use */
     }
     return true;
 }
@@ -112,7 +112,7 @@ bool node_log_get(struct node *node, struct node_log *log, struct slice key, str
         (row->chunks || node_log_is_overdue(node, log, row) ||
          (row->key.now.open && row->changes.size > CURRENT_CHANGES_MAX &&
           node->value_type->encoded_size(row->key.now.open) > CURRENT_CHANGES_MAX)) &&
-        !node_log_checkpoint(node, log, row, CHECKPOINT_NOW))
+        !node_log_checkpoint(node, log, row))
         return false;
     latest = log_row_is_dirty(row) ? node_log_current_row(node, row) : row->value;
     effects_hold_blob(node->fx, blob_take(latest));
@@ -129,7 +129,7 @@ void node_log_put(struct node *node, struct node_log *log, const struct log_writ
     struct log_entry *entry;
 
     if (log_row_is_dirty(row))
-        (void)node_log_checkpoint(node, log, row, CHECKPOINT_REPLACED);
+        node_log_checkpoint_current(node, log, row);
     node_log_key_close(node, log, row);
     node_log_entry_put(node, log, write, has_history);
     node_log_row_charge(node, row);
