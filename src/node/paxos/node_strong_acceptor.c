@@ -110,11 +110,21 @@ static void acceptor_promise(struct node *node, struct node_task *task, enum sta
 
 /* --- accepting */
 
+/* Returns whether the proposer of the stored value has made a later version. Garbage collection
+ * cannot have dropped that, because this replica would have had to vote for it. */
+static bool acceptor_is_continued(const struct crdt_object *ours, uint64_t version)
+{
+    return !crdt_object_is_dead(ours, 0) && version > crdt_order_version(ours) &&
+           crdt_order_ballot(version) == crdt_order_ballot(crdt_order_version(ours));
+}
+
 static enum status acceptor_may_accept(struct node *node, struct node_task *task, uint64_t version)
 {
     if (!node_strong_may_vote(node, task) || node_gc_is_purging(node, task->hash_prefix))
         return STATUS_RECOVERING;
-    if (node_gc_is_stale(node, task->origin, task->hash_prefix, task->gc))
+    /* The pages of a log are collected all the time, and its delayed tails must still arrive. */
+    if (!(node_op_is_of_log(&task->op) && acceptor_is_continued(&node->object_a, version)) &&
+        node_gc_is_stale(node, task->origin, task->hash_prefix, task->gc))
         return STATUS_STALE;
     return crdt_order_ballot(version) < node_strong_promised(node, task) ||
                    version < crdt_order_version(&node->object_a) ||

@@ -44,12 +44,11 @@ TEST(test_a_replica_without_the_base_reads_it_from_a_quorum)
     net_delete(log.net);
 }
 
-TEST(test_the_slowest_owner_installs_the_entries_of_skipped_tails)
+/* Writes "k" in a tail that the slowest owner skips, and returns that owner. */
+static unsigned skip_a_tail(struct log_net log, uint64_t *messages)
 {
-    struct log_net log = log_net(3);
     struct op other = strong_op(OP_PUT, "v");
     const struct node_log *sequencer;
-    uint64_t messages;
     unsigned slow;
 
     other.key = slice_text("other");
@@ -58,11 +57,36 @@ TEST(test_the_slowest_owner_installs_the_entries_of_skipped_tails)
     net_run(log.net, 500);
     sequencer = node_log_find(log.net->peers[log.owners[0]].node, slice_text(LOCKS));
     slow = log.owners[sequencer->fast[0] == gc_id(log.net, log.owners[1]) ? 2 : 1];
-    messages = net_metric(log.net, slow, METRIC_MESH_MESSAGES_IN);
+    *messages = net_metric(log.net, slow, METRIC_MESH_MESSAGES_IN);
     assert_int_equal(strong_do(log.net, log.owners[0], OP_PUT, "skipped")->status, STATUS_OK);
     for (unsigned i = 0; i < 4; i++)
         assert_int_equal(net_do(log.net, log.owners[0], &other)->status, STATUS_OK);
     assert_false(log_stores(log.net, slow, "skipped"));
+    return slow;
+}
+
+TEST(test_a_gc_round_does_not_discard_a_delayed_tail)
+{
+    struct log_net log = log_net(3);
+    uint64_t messages;
+    unsigned slow = skip_a_tail(log, &messages);
+    struct node *node = log.net->peers[slow].node;
+    uint32_t partition = node_partition_of(node, slice_text(LOG_NAMESPACE), slice_text(LOCKS));
+    struct sync_ballot ballot = *sync_ballot(node->sync, partition);
+
+    ballot.number++;
+    sync_ballot_set(node->sync, partition, &ballot);
+    net_run(log.net, 40);
+    assert_true(log_stores(log.net, slow, "skipped"));
+    net_delete(log.net);
+}
+
+TEST(test_the_slowest_owner_installs_the_entries_of_skipped_tails)
+{
+    struct log_net log = log_net(3);
+    uint64_t messages;
+    unsigned slow = skip_a_tail(log, &messages);
+
     net_run(log.net, 40);
     assert_true(log_stores(log.net, slow, "skipped"));
     assert_in_range(net_metric(log.net, slow, METRIC_MESH_MESSAGES_IN) - messages, 1, 3);
