@@ -303,6 +303,7 @@ static enum status sync_begin(struct sync *sync, instant now, uint64_t peer, uin
     round->is_mute = round->is_taking = round->is_bulk = false;
     round->differed = round->rows = round->failed = round->pulled = 0;
     round->next = 0;
+    round->credit = SYNC_RETRY_CREDIT;
     round->heavy = SYNC_PAGE_SIZE_MAX;
     memset(round->done, 0, sync_bits_size(sync));
     memset(round->gone, 0, sync_bits_size(sync));
@@ -511,6 +512,9 @@ instant sync_deadline(const struct sync *sync)
         if (sync->rounds[i].state != ROUND_FREE) {
             due = instant_min(due, sync->rounds[i].deadline);
             is_pulling |= sync->rounds[i].state == ROUND_PULLING;
+            array_each (const struct sync_pull, pull, sync->rounds[i].pulls, SYNC_PULLS)
+                if (pull->state == PULL_LOCATE)
+                    due = instant_min(due, pull->retry_at);
         }
     if (is_pulling && sync->rate > 0 && sync->paid_until > sync->now)
         due = instant_min(due, sync->paid_until);

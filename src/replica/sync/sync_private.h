@@ -30,6 +30,15 @@ bool sync_fingerprint_is_none(const struct hash16 *fingerprint);
 #define SYNC_DIGEST_SIZE 32u
 #define SYNC_LOCATE_ROWS 3u /* from so many rows of ours, that is tried before they are listed */
 
+/* Writes that are in flight make the digests of a busy partition differ too. So they are compared
+ * again before the rows are read, once for so many rows. */
+#define SYNC_RETRY_ROWS 128u
+#define SYNC_RETRY_US INSTANT_MS(50)
+#define SYNC_RETRIES_MAX 64u
+#define SYNC_RETRY_CREDIT                                                                          \
+    8 /* a round stops that once it has failed so much more often than not                         \
+       */
+
 enum sync_located { LOCATED_UNKNOWN, LOCATED_EQUAL, LOCATED_ONE }; /* on the wire */
 
 /* sync_weighted_change updates the weighted sum for sync_sum_change. */
@@ -155,6 +164,8 @@ struct sync_pull {
     uint32_t question; /* of the AE_LEAF_GET or AE_FETCH under way */
     uint32_t reserved; /* of the merge reserved for rows that may come; 0: none */
     uint16_t partition;
+    uint8_t retries;  /* of the comparison of digests */
+    instant retry_at; /* the next one is not sent before this */
     bool is_last;     /* nothing follows the range */
     uint8_t end_size; /* not 0: nothing after `end` differs */
     uint8_t end[STORE_PREFIX_END_SIZE];
@@ -197,6 +208,7 @@ struct sync_round {
     uint8_t *done;    /* pulled */
     uint8_t *gone;    /* rows that were compared may be gone here: never pulled in this round */
     struct sync_pull pulls[SYNC_PULLS];
+    int32_t credit; /* for retries (SYNC_RETRY_CREDIT) */
     uint32_t heavy; /* bytes of the last answer: the next will be like it */
     bool is_bulk;   /* a range had more missing rows than one answer holds */
 };

@@ -26,6 +26,8 @@ void sync_pull_start(struct sync_pull *pull, uint16_t partition)
     pull->partition = partition;
     pull->after.size = pull->end_size = 0;
     pull->token = 0;
+    pull->retries = 0;
+    pull->retry_at = 0;
     pull->is_rest_empty = false;
     if (!pull->page.data) /* here, so that pulls that were never used take no memory */
         buffer_init(&pull->page, SYNC_PAGE_SIZE_MAX);
@@ -139,11 +141,31 @@ static struct sync_pull *pull_find(struct sync_round *round, const struct messag
     return NULL;
 }
 
+/* Returns true if the digests will be compared again, instead of reading the whole partition. */
+static bool pull_retries(const struct sync *sync, struct sync_round *round, struct sync_pull *pull)
+{
+    uint32_t most = sync->sums[pull->partition].count / SYNC_RETRY_ROWS;
+
+    if (round->is_taking || round->credit <= 0 ||
+        pull->retries >= instant_min(most, SYNC_RETRIES_MAX)) {
+        round->credit -= pull->retries > 0;
+        return false;
+    }
+    pull->retries++;
+    pull->retry_at = sync->now + SYNC_RETRY_US;
+    pull->state = PULL_LOCATE;
+    return true;
+}
+
 /* Narrows the pull to the rows that may differ. */
-static bool pull_located(struct sync_pull *pull, const struct message_ae_leaf *leaf)
+static bool pull_located(const struct sync *sync, struct sync_round *round, struct sync_pull *pull,
+                         const struct message_ae_leaf *leaf)
 {
     uint8_t prefix[8];
 
+    if (leaf->located == LOCATED_UNKNOWN && pull_retries(sync, round, pull))
+        return true;
+    round->credit += leaf->located != LOCATED_UNKNOWN;
     pull->state = leaf->located == LOCATED_EQUAL ? PULL_WANT : PULL_LIST;
     pull->is_last = true;
     pull->want_at = pull->page.size;
@@ -215,7 +237,7 @@ bool sync_pull_leaf(struct sync *sync, struct sync_round *round, const struct me
         return true;
     }
     if (pull->state == PULL_LOCATED)
-        return pull_located(pull, leaf);
+        return pull_located(sync, round, pull, leaf);
     if (pull->state == PULL_MASK)
         return pull_masked(pull, leaf);
     return pull_named(sync, round, pull, leaf);
@@ -334,6 +356,8 @@ bool sync_pull_step(struct sync *sync, struct sync_round *round, struct sync_pul
 {
     switch (pull->state) {
     case PULL_LOCATE:
+        if (sync->now < pull->retry_at)
+            return false;
         pull_send_digest(sync, round, pull);
         return true;
     case PULL_LIST:

@@ -436,6 +436,18 @@ static inline void mesh_run(struct mesh *mesh)
         continue;
 }
 
+/* Also lets time pass until the round of peer 0 ends. Returns how often that has paused. */
+static inline unsigned mesh_finish(struct mesh *mesh)
+{
+    unsigned pauses = 0;
+
+    for (mesh_run(mesh); sync_is_pulling(mesh->peers[0].sync); mesh_run(mesh), pauses++) {
+        mesh->now = sync_deadline(mesh->peers[0].sync);
+        sync_expire(mesh->peers[0].sync, mesh->now);
+    }
+    return pauses;
+}
+
 static inline void mesh_pull(struct mesh *mesh, unsigned asker, unsigned answerer)
 {
     struct mesh_peer *peer = &mesh->peers[asker];

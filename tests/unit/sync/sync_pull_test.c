@@ -13,7 +13,7 @@ TEST(test_ten_thousand_rows_in_one_partition)
             mesh_put_number(&mesh.peers[1], 5, i, 1);
     }
     mesh_pull(&mesh, 0, 1);
-    mesh_run(&mesh);
+    (void)mesh_finish(&mesh);
     assert_int_equal(mesh.peers[0].last.status, STATUS_OK);
     assert_int_equal(mesh.peers[0].last.differed, 1);
     assert_int_equal(mesh.peers[0].last.rows, 1000);
@@ -100,8 +100,9 @@ TEST(test_forged_answers_are_dropped)
     mesh.watch = mesh_forge_leaf;
     mesh.watched = &leaves;
     mesh_pull(&mesh, 0, 1);
-    mesh_run(&mesh);
-    assert_int_equal(leaves, 3); /* no location, a mask, and more keys than are given at once */
+    (void)mesh_finish(&mesh);
+    /* no location at any try, a mask, and more keys than are given at once */
+    assert_int_equal(leaves, 3 + 300 / SYNC_RETRY_ROWS);
     assert_int_equal(mesh.peers[0].last.status, STATUS_OK);
     assert_int_equal(mesh.peers[0].last.rows, 300);
     assert_true(store_covers(&mesh.peers[0].store, &mesh.peers[1].store));
@@ -148,7 +149,7 @@ TEST(test_sub_ranges_spare_rows)
         mesh.watch = mesh_count;
         mesh.watched = &counts;
         mesh_pull(&mesh, 0, 1);
-        mesh_run(&mesh);
+        (void)mesh_finish(&mesh);
         assert_int_equal(mesh.peers[0].last.rows, 2 * wide[i]);
         assert_int_equal(mesh.peers[0].pulled[1], MESH_PARTITIONS);
         assert_true(store_covers(&mesh.peers[0].store, &mesh.peers[1].store));
@@ -176,7 +177,7 @@ TEST(test_pages_that_do_not_match)
                 mesh_put_number(&mesh.peers[1 - few], 3, i, i % 20 ? 1 : 2);
         }
         mesh_pull(&mesh, 0, 1);
-        mesh_run(&mesh);
+        (void)mesh_finish(&mesh);
         assert_int_equal(mesh.peers[0].last.status, STATUS_OK);
         assert_int_equal(mesh.peers[0].last.rows, few ? 4750 : 250);
         assert_true(store_covers(&mesh.peers[0].store, &mesh.peers[1].store));
