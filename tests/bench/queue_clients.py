@@ -28,6 +28,14 @@ class Rate:
     cpu_us: float  # of all servers together, for each unit
     p99_ms: float | None = None
 
+    def with_checkpoint(self, target: Target, units: int) -> Rate:
+        """Adds the time that the servers take for the work that they have deferred."""
+        start, cpu = time.monotonic(), target.cpu_seconds()
+        if not os.environ.get("QUICK"):
+            target.checkpoint()
+        return Rate(units / (units / self.per_second + time.monotonic() - start),
+                    self.cpu_us + (target.cpu_seconds() - cpu) * 1e6 / units, self.p99_ms)
+
 
 @dataclass
 class Request:
@@ -95,14 +103,16 @@ class Client:
         return done
 
     def rate(self, seconds: float, backlog: float = float("inf")) -> Rate:
-        """Measures after a warm-up. A worker's measurement ends early if its backlog is empty."""
+        """Measures after a warm-up, and stops the client. A worker ends early without a backlog."""
         first = self.run(self.exceed(0), WARM_S, backlog / 5)
         start, cpu = time.monotonic(), self.target.cpu_seconds()
         units = self.run(first, seconds, backlog) - first
         if not units:
             raise ClientError(f"{self.kind} emptied its queue during the warm-up; raise SECONDS")
-        return Rate(units / (time.monotonic() - start),
+        rate = Rate(units / (time.monotonic() - start),
                     (self.target.cpu_seconds() - cpu) * 1e6 / units)
+        os.killpg(self.process.pid, signal.SIGSTOP)
+        return rate.with_checkpoint(self.target, units)
 
     def requests(self) -> list[Request]:
         """The requests so far of a client that prints their times."""

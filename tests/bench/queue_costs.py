@@ -6,24 +6,14 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from queue_clients import Client, ClientError, redis_benchmark
-from queue_servers import Peers, Target, replicated_redis
+from queue_servers import Peers, replicated_redis
 
 KEYS = 200_000
 INCREMENTS, MEMBERS = 5_000, 50_000
 DATABASE = 4
-IDLE_SHARE = 0.15  # of one core
+SIZES_LAG_S = 5
 
 Row = tuple[str, float, float]  # a title, the result and the target
-
-
-def await_idle(target: Target) -> float:
-    """Waits until deferred work has ended, and returns the servers' CPU time."""
-    before = target.cpu_seconds()
-    while True:
-        time.sleep(1)
-        if (now := target.cpu_seconds()) - before < IDLE_SHARE:
-            return now
-        before = now
 
 
 def redis_cli(url: str, *command: str, commands: str | None = None) -> str:
@@ -43,9 +33,9 @@ def whole_database(peers: Peers) -> Iterator[Row]:
     archive = f"{peers.work}/backup"
 
     def measure(title: str, keys_after: int, action: Callable[[], object]) -> Row:
-        before = await_idle(target)
+        before = target.await_idle()
         action()
-        seconds = await_idle(target) - before
+        seconds = target.await_idle() - before
         if (found := redis_cli(target.urls[0], "DBSIZE")) != str(keys_after):
             raise ClientError(f"DBSIZE is {found} after {title}")
         return f"CPU seconds for {KEYS:,} keys: {title}", seconds, 5
@@ -75,13 +65,13 @@ def written_bytes(process: subprocess.Popen[bytes]) -> int:
 def job_bytes(peers: Peers, libraries: Path, seconds: float) -> Row:
     cli(peers, "namespaces", "set", "db1", "history=off", "--yes")
     target, replica = peers.at_follower(1), peers.owners(1)[2]["process"]
-    await_idle(target)
+    target.await_idle()
     before = written_bytes(replica)
     with Client(libraries, "bullmq-add", "bytes", 50, target) as producer:
         jobs = producer.run(0, seconds, float("inf"))
     with Client(libraries, "bullmq-work", "bytes", 50, target) as worker:
         worker.run(0, float("inf"), jobs)
-    await_idle(target)
+    target.await_idle()
     return ("Bytes that a replica writes for a BullMQ job, without history",
             (written_bytes(replica) - before) / jobs, 3000)
 
@@ -91,7 +81,8 @@ def history_bytes(peers: Peers) -> Row:
 
     def run(count: int, *command: str) -> int:
         redis_benchmark(target, count, ["-r", str(MEMBERS), "-P", "16", *command])
-        time.sleep(7)  # a large key is written when it has not changed for five seconds
+        target.await_idle()
+        time.sleep(SIZES_LAG_S)
         return peers.get(peers[0], "/v1/namespaces/db2")["history_used_bytes"]
 
     before = run(3 * MEMBERS, "ZADD", "z", "__rand_int__", "m:__rand_int__")

@@ -6,12 +6,14 @@ import shutil
 import subprocess
 import tempfile
 import time
+from collections.abc import Callable
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 
 from cluster import Cluster, port_range
 
 DATABASES = (1, 2, 3, 4)
+IDLE_SHARE = 0.15  # of one core
 HISTORY = os.environ.get("HISTORY", "1d")
 # The settings that `gossamer app add` gives a Redis database.
 SETTINGS = ["conflict=strong",
@@ -40,6 +42,7 @@ class Target:
 
     processes: list[subprocess.Popen[bytes]]
     urls: list[str]
+    checkpoint: Callable[[], object] = lambda: None  # returns when all changes are in rows
 
     def cpu_seconds(self) -> float:
         """Includes children that have exited, such as a rewrite of Redis' append-only file."""
@@ -48,6 +51,16 @@ class Target:
             with open(f"/proc/{process.pid}/stat", encoding="ascii") as file:
                 ticks += sum(map(int, file.read().rpartition(")")[2].split()[11:15]))
         return ticks / os.sysconf("SC_CLK_TCK")
+
+    def await_idle(self) -> float:
+        """Waits until deferred work has ended, and returns the servers' CPU time."""
+        self.checkpoint()
+        before = self.cpu_seconds()
+        while True:
+            time.sleep(1)
+            if (now := self.cpu_seconds()) - before < IDLE_SHARE:
+                return now
+            before = now
 
 
 class Peers(Cluster):
@@ -92,7 +105,8 @@ class Peers(Cluster):
 
     def target(self, database: int, entries) -> Target:
         return Target([peer["process"] for peer in self],
-                      [url(peer["resp"], self.token, database) for peer in entries])
+                      [url(peer["resp"], self.token, database) for peer in entries],
+                      lambda: self.get(entries[0], f"/v1/kv/db{database}?limit=1&timeout=60s"))
 
     def at_sequencer(self, database: int) -> Target:
         return self.target(database, self.owners(database)[:1])

@@ -7,7 +7,8 @@
                           size syncs failover costs waitaof families
     HISTORY=1d            of the Redis databases, as an application has it; or off
     ROUNDS=2 SECONDS=1.5  rounds of each row, and the length of each measurement
-    QUICK=1               one round of one second, of the first eight parts, only at a follower
+    QUICK=1               one round of one second, of the first eight parts, only at a follower,
+                          and without the final checkpoint of each row
     TLS=1                 clients use TLS with both systems
     PLACEMENT=together    of the Redis databases; or spread
     BASE=DIRECTORY        other binaries to compare with; BASE_PLACEMENT=spread
@@ -86,6 +87,7 @@ class Jobs:
         with Client(f"{self.library}-add", queue, self.concurrency, target) as producer:
             yield self.adding, producer.rate(SECONDS)
             backlog = producer.done()
+        target.await_idle()
         with Client(f"{self.library}-work", queue, self.concurrency, target) as worker:
             yield self.working, worker.rate(SECONDS, backlog)
 
@@ -131,9 +133,11 @@ class Benchmark:
         if self.fill and (target.processes[0].pid, self.fill) not in filled:
             self.run(target, 3 * self.size, self.fill, 100)  # 95 % of the elements
             filled.add((target.processes[0].pid, self.fill))
+            target.await_idle()
         trial = self.run(target, TRIAL_COUNT, self.command, self.pipeline)
         count = max(TRIAL_COUNT, int(trial.per_second * SECONDS))
-        yield self.title, self.run(target, count, self.command, self.pipeline)
+        rate = self.run(target, count, self.command, self.pipeline)
+        yield self.title, rate.with_checkpoint(target, count)
 
 
 def on_collections() -> Iterator[Benchmark]:
@@ -181,6 +185,7 @@ def load(side: Side, database: int, size: int) -> None:
     with Client("load", size, 8, target) as client:
         client.run(0, float("inf"), size)
     sizes[target.processes[0].pid, database] = size
+    target.await_idle()
     print(f"loaded {size:,} keys in {time.monotonic() - start:.0f} s", file=sys.stderr)
 
 
@@ -189,11 +194,13 @@ def compare(workload: Workload, sides: dict[str, Side]) -> Results:
     results: Results = defaultdict(lambda: defaultdict(list))
     for number in range(ROUNDS):
         for name in reversed(sides) if number % 2 else sides:
+            target = sides[name](workload.database)
             try:
-                for title, rate in workload.measure(sides[name](workload.database)):
+                for title, rate in workload.measure(target):
                     results[title][name].append(rate)
             except ClientError as error:
                 fail(f"{name}: {error}")
+            target.await_idle()
     return results
 
 
