@@ -35,9 +35,8 @@ bool sync_fingerprint_is_none(const struct hash16 *fingerprint);
 #define SYNC_RETRY_ROWS 128u
 #define SYNC_RETRY_US INSTANT_MS(50)
 #define SYNC_RETRIES_MAX 64u
-#define SYNC_RETRY_CREDIT                                                                          \
-    8 /* a round stops that once it has failed so much more often than not                         \
-       */
+/* A round stops retrying once that has failed for so many more partitions than it has helped. */
+#define SYNC_RETRY_CREDIT 8
 
 enum sync_located { LOCATED_UNKNOWN, LOCATED_EQUAL, LOCATED_ONE }; /* on the wire */
 

@@ -165,7 +165,7 @@ static bool pull_located(const struct sync *sync, struct sync_round *round, stru
 
     if (leaf->located == LOCATED_UNKNOWN && pull_retries(sync, round, pull))
         return true;
-    round->credit += leaf->located != LOCATED_UNKNOWN;
+    round->credit += leaf->located != LOCATED_UNKNOWN && pull->retries > 0;
     pull->state = leaf->located == LOCATED_EQUAL ? PULL_WANT : PULL_LIST;
     pull->is_last = true;
     pull->want_at = pull->page.size;
